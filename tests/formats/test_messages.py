@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import json
 from collections.abc import Iterator
 from typing import Any
@@ -16,6 +15,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 from tests.strategies import examples
 from tracekit.formats.tracing import messages, otlp
 from tracekit.formats.tracing.messages import Field, JsonMessages, ProtobufMessages
+from tracekit.kernels import engine
 
 TEXT, NUMBER = st.text('a"\\\n]},:é𝄞', max_size=5), st.integers(-(2**63), 2**63 - 1)
 NOISE = st.recursive(
@@ -25,10 +25,10 @@ NOISE = st.recursive(
 )
 
 
-@pytest.fixture(scope="module", autouse=True, params=["fields", "compiled.fields"])
+@pytest.fixture(scope="module", autouse=True, params=[0, 10**9])
 def kernels(request: pytest.FixtureRequest) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        module = importlib.import_module(f"tracekit.kernels.{request.param}")
+        module = engine.kernels("fields", request.param)
         patch.setattr(messages, "kernels", lambda name, work: module)
         yield
 

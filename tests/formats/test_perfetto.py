@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import json
 from pathlib import Path
 from typing import Any
@@ -16,6 +15,7 @@ from tests.formats.fuzz import damaged, mistyped, survives
 from tests.strategies import examples
 from tracekit.execution import Execution
 from tracekit.formats.tracing.perfetto import FORMAT
+from tracekit.kernels.engine import kernels
 from tracekit.reading import read_trace
 from tracekit.trace.trace import Trace
 
@@ -53,11 +53,11 @@ def test_slices_nest(tmp_path: Path) -> None:
     assert found == [("1", None, None), ("2", "1", None), ("3", "2", None), ("3", None, 1500), ("2", None, 3000)]
 
 
-@pytest.mark.parametrize("package", ["tracekit.kernels", "tracekit.kernels.compiled"])
+@pytest.mark.parametrize("work", [0, 10**9])
 @examples(50)
 @given(st.lists(st.tuples(st.integers(0, 1), st.integers(0, 5)), min_size=1, max_size=10))
-def test_kernels_against_their_definitions(package: str, drawn: list[tuple[int, int]]) -> None:
-    loops, n = importlib.import_module(f"{package}.lanes"), len(drawn)
+def test_kernels_against_their_definitions(work: int, drawn: list[tuple[int, int]]) -> None:
+    loops, n = kernels("lanes", work), len(drawn)
     owner, end = np.sort([o for o, _ in drawn]), np.array([e for _, e in drawn])
     parent, close, opens = np.empty(n, np.int64), np.full(n, -1), end < 3
     loops.enclosing(owner, end, parent)

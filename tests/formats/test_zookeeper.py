@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import gzip
-import importlib
 import shutil
 import struct
 import zlib
@@ -21,6 +20,7 @@ from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.zookeeper import server_log as zookeeper_log
 from tracekit.formats.zookeeper import txnlog as zookeeper_txnlog
+from tracekit.kernels.engine import kernels
 from tracekit.reading import read_trace
 from tracekit.trace.join import join, runs_of
 
@@ -146,8 +146,8 @@ def test_layouts_and_a_path_that_imitates_a_message(tmp_path: Path, layout: str)
 
 def test_the_kernel_compiled_and_interpreted() -> None:
     found = np.full((2, 2, 9), 16)
-    for package, out in zip(("kernels", "kernels.compiled"), found, strict=True):
-        kernel = importlib.import_module(f"tracekit.{package}.zookeeper")
+    for work, out in zip((0, 10**9), found, strict=True):
+        kernel = kernels("zookeeper", work)
         assert kernel.records(np.frombuffer(TXNLOG, np.uint8), *out) == len(transactions(TXNLOG))
     assert (found[0] == found[1]).all() and found.min() >= 0
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import importlib
 from pathlib import Path
-from types import ModuleType
 
 import networkx as nx
 import numpy as np
@@ -16,10 +14,11 @@ from tracekit.execution import Budget
 from tracekit.isolation import graph, weak
 from tracekit.isolation.graph import Graph, Nodes
 from tracekit.isolation.relations import NONE, Kind, edges
+from tracekit.kernels.engine import Kernels, kernels
 
 
-def compiled(name: str, work: int) -> ModuleType:
-    return importlib.import_module(f"tracekit.kernels.compiled.{name}")
+def compiled(name: str, work: int) -> Kernels:
+    return kernels(name, 10**9)
 
 
 @pytest.mark.parametrize("seed", range(6))

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from types import ModuleType
 from typing import Any
 
 import numpy as np
@@ -23,7 +22,7 @@ from tracekit.history.operations import NEVER
 from tracekit.kernels import linearizability_configurations as sets
 from tracekit.kernels import linearizability_search as layout
 from tracekit.kernels import linearizability_transitions as moves
-from tracekit.kernels.engine import COMPILE_FROM, kernels
+from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
 from tracekit.sets import unique
 
 Int64 = NDArray[np.int64]
@@ -297,7 +296,7 @@ class Sweep:
             if budget.left < 0:
                 return layout.OVERFLOW, budget.spent
 
-    def _grow(self, run: ModuleType) -> bool:
+    def _grow(self, run: Kernels) -> bool:
         if 2 * self.configs.nbytes > self.room:
             return False
         larger = np.zeros((2, 2 * self.configs.shape[1], self.configs.shape[2]), np.int64)
@@ -305,7 +304,7 @@ class Sweep:
         self.configs = larger
         return True
 
-    def _transition(self, run: ModuleType) -> int:
+    def _transition(self, run: Kernels) -> int:
         """Fills in what the kernel misses, and what it will ask next: the other open calls at the same state.
 
         Returns how many steps of a budget that took.
@@ -384,7 +383,7 @@ class Sweep:
         node = int(self.configs[self.progress[layout.SIDE], 0, sets.NODE])
         return self._linearization(events, node, kernels("linearizability_transitions", work=self.spent))
 
-    def _linearization(self, events: Int64, node: int, run: ModuleType) -> list[int]:
+    def _linearization(self, events: Int64, node: int, run: Kernels) -> list[int]:
         """The order that a configuration stands for, by replaying the logged steps that led to it."""
         steps: list[tuple[int, int]] = []
         while node >= 0:
@@ -405,7 +404,7 @@ class _Replay:
     """
 
     def __init__(
-        self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, run: ModuleType, value: Any = 0
+        self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, run: Kernels, value: Any = 0
     ) -> None:
         self.actions, self.steps, self.transitions, self.run = actions, steps, transitions, run
         self.used = {op for op, _ in steps if op >= 0}

@@ -5,15 +5,13 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
-from types import ModuleType
-from typing import Any
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
-from tracekit.kernels.engine import kernels
+from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
 
@@ -52,20 +50,19 @@ class Clocks:
         return Clocks(self.names, new[self.row[kept]], self.name[kept], self.value[kept], self.bad[rows])
 
 
-def read_clocks(data: bytes, spans: Int64, kernel: ModuleType | None = None) -> Clocks:
+def read_clocks(data: bytes, spans: Int64, kernel: Kernels | None = None) -> Clocks:
     """The clocks at the spans of a text, each a JSON object of whole numbers, its quotes perhaps escaped. O(bytes).
 
     kernel: kernels/json_clocks.py, interpreted or compiled; None: as the work is.
     """
     length = int((spans[:, 1] - spans[:, 0]).sum())
     kernel = kernel or kernels("json_clocks", length // BYTES_OF_WORK)
-    text: Any = data if kernel.__name__ == "tracekit.kernels.json_clocks" else np.frombuffer(data, np.uint8)
     room, hosts = 1 << 12, -1
     while hosts < 0:
         table, names = np.zeros(4 * room, np.int64), np.zeros((room, 2), np.int64)
         name, value = (np.empty(length // 3 + 1, np.int64) for _ in range(2))  # an entry takes four bytes
         ends, bad = np.zeros(len(spans), np.int64), np.zeros(len(spans), np.bool_)
-        hosts = kernel.json_clocks(text, spans, table, names, name, value, ends, bad)
+        hosts = kernel.json_clocks(data, spans, table, names, name, value, ends, bad)
         room *= 8
     total = int(ends[-1]) if len(ends) else 0
     row = np.repeat(np.arange(len(spans)), np.diff(ends, prepend=0))

@@ -2,5 +2,6 @@
 
 A kernel file imports numpy and the decorator of `tracekit.kernels.engine`, nothing else of ours
 but, by a relative import, other kernels. Kernels take at most
-eight arrays, write results into arrays named ``*_out``, raise nothing and know no strings.
+eight arrays, write results into arrays named ``*_out``, raise nothing and know no strings. They use loops and
+not NumPy's functions of whole arrays, whose error messages take seconds to compile and need all of numba to run.
 """

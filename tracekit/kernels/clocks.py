@@ -61,7 +61,9 @@ def timed(
     rows: every row, each process's in program order; empty: as they stand in the file. missed_out, restarted_out: zero
     on entry; written where there is anything to tell, since memory that nobody touches costs nothing.
     """
-    processes = 1 + (process.max() if len(process) else 0)
+    processes = 1
+    for p in process:
+        processes = max(processes, p + 1)
     last, last_place = np.full(processes, -1, np.int64), np.zeros(processes, np.int64)
     count, stopped = np.zeros(processes, np.int64), np.zeros(processes, np.bool_)
     for i in range(len(process)):

@@ -169,7 +169,8 @@ def hashed(state: Array) -> int:
 def describe(cursor: Array, current: Array, steps: Array, open_keys: Array, state_out: Array) -> int:
     """Writes the state as it is remembered; returns its hash."""
     k = len(cursor)
-    state_out[:k] = cursor
+    for i in range(k):
+        state_out[i] = cursor[i]
     for i in range(len(open_keys)):
         now = current[open_keys[i]]
         state_out[k + i] = steps[now, VALUE] if now >= 0 else -1

@@ -119,7 +119,7 @@ def has_entry(nodes: Int64, tip: int, floor: int, index: int, term: int) -> bool
 
 @kernel
 def log_tree(
-    process: Int64, changes: Int64, entries: Int64, nodes_out: Int64, table: Int64, named: Int64, states_out: Int64
+    starts: Int64, changes: Int64, entries: Int64, nodes_out: Int64, table: Int64, named: Int64, states_out: Int64
 ) -> int:
     """Splices every log change into its process's log.
 
@@ -127,7 +127,8 @@ def log_tree(
     the last entry that a process says its log has. Processes go on in turn: one whose log ends with such an entry waits
     until that is written; if nobody goes on, the entry is not recorded.
 
-    process: (k,) grouped, in program order. changes: (k, 8) log_from (-1: none), known_from (-1), place in `entries`
+    starts: where the changes of each process begin, which stand in program order; at last k.
+    changes: (k, 8) log_from (-1: none), known_from (-1), place in `entries`
     and how many, index and term of a snapshot taken or installed (-1), those of the log's last entry (-1: not recorded,
     `ANY`). entries: (m, 2) term, digest code; -1 unknown. nodes_out: (1 + m + 3 k, 7). table, named: powers of two of
     -1, larger than the nodes. states_out: (k, 5) the log after the change (-1: unknown), first index of it that is
@@ -141,11 +142,10 @@ def log_tree(
     nodes_out[ROOT, CHANGE] = UNKNOWN
     nodes_out[ROOT, FIRST] = 1
     count = 1
-    at = np.flatnonzero(np.append(np.ones(min(len(process), 1), np.bool_), process[1:] != process[:-1]))
-    ends = np.append(at[1:], len(process))
+    at, ends = starts[:-1].copy(), starts[1:]
     tips = np.full(len(at), UNKNOWN)
     floors = np.ones(len(at), np.int64)
-    left = len(process)
+    left = len(changes)
     give_up = False
     while left > 0:
         before = left

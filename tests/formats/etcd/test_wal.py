@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 from pathlib import Path
 
 import numpy as np
@@ -15,6 +14,7 @@ from tests.formats.etcd.files import joined, violated, written
 from tests.formats.fuzz import damaged, survives
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
+from tracekit.kernels.engine import kernels
 from tracekit.reading import read_trace
 from tracekit.registry import formats
 from tracekit.trace.trace import TORN
@@ -24,13 +24,13 @@ SEGMENT = frames(RECORDS)
 COUNT = st.integers(0, 2) | st.integers(0, 2**63 - 1)
 
 
-@pytest.mark.parametrize("package", ["tracekit.kernels", "tracekit.kernels.compiled"])
+@pytest.mark.parametrize("work", [0, 10**9])
 @settings(max_examples=40, deadline=None)
 @given(st.lists(st.tuples(COUNT, COUNT, st.integers(0, 2**64 - 1) | st.just(2**64 - 1) | st.binary(max_size=200))))
-def test_what_is_written_is_decoded(package: str, rows: list[tuple[int, int, int | bytes]]) -> None:
+def test_what_is_written_is_decoded(work: int, rows: list[tuple[int, int, int | bytes]]) -> None:
     data = frames([*header(1), *(entry(t, i, v) if isinstance(v, bytes) else state(t, v, i) for t, i, v in rows)])
     out = np.empty((len(data), 4), np.int64)
-    count, end, _ = importlib.import_module(f"{package}.etcd_wal").decode(data, np.array(TABLE).data, out)
+    count, end, _ = kernels("etcd_wal", work).decode(data, np.array(TABLE).data, out)
     expected = [[2, t, i, crc32c(v)] if isinstance(v, bytes) else [3, t, i, v] for t, i, v in rows]
     assert end == len(data) and out[2:count].view(np.uint64).tolist() == expected
 

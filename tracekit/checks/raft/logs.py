@@ -454,7 +454,8 @@ class Logs:
         nodes, states = np.empty((capacity, 7), np.int64), np.empty((len(changes), 5), np.int64)
         while True:
             table = np.full(1 << int(2 * capacity).bit_length(), -1)
-            count = self.loops.log_tree(process, changes, entries, nodes, table, np.full_like(table, -1), states)
+            starts = np.append(np.flatnonzero(np.diff(process, prepend=-1)), len(process))
+            count = self.loops.log_tree(starts, changes, entries, nodes, table, np.full_like(table, -1), states)
             taken = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
             if not len(taken):
                 return nodes[:count].copy(), states

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from types import ModuleType
-from typing import Any
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.formats.text import as_int, coded
+from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column
 
 Int64 = NDArray[np.int64]
@@ -26,17 +25,15 @@ class Source:
 
     Parameters
     ----------
-    kernel: kernels/edn.py, interpreted or compiled. Interpreted, it runs several times faster over `bytes`.
+    kernel: kernels/edn.py, interpreted or compiled.
     parse: the complete parser: text of one value to canonical JSON, None for null. Raises ValueError.
     """
 
-    def __init__(self, data: bytes, is_json: bool, kernel: ModuleType, parse: Callable[[str], str | None]) -> None:
+    def __init__(self, data: bytes, is_json: bool, kernel: Kernels, parse: Callable[[str], str | None]) -> None:
         self.data = data
         self.json = int(is_json)
         self.kernel = kernel
         self.parse = parse
-        compiled = kernel.__name__.startswith("tracekit.kernels.compiled.")
-        self.array: Any = np.frombuffer(data, np.uint8) if compiled else data
         self.stack = np.empty(kernel.MAX_DEPTH, np.int64)
 
     def text(self, start: int, end: int) -> str:
@@ -66,7 +63,7 @@ class JsonColumn:
         room = int(3 * (spans[:, 1] - spans[:, 0]).sum()) + 8
         out, ends = np.empty(room, np.uint8), np.zeros(len(spans), np.int64)
         kind, number = np.zeros(len(spans), np.int8), np.zeros(len(spans), np.int64)
-        count = source.kernel.canonical(source.array, source.json, spans, kind, number, out, ends, source.stack)
+        count = source.kernel.canonical(source.data, source.json, spans, kind, number, out, ends, source.stack)
         offsets = np.concatenate([[0], ends[:count]])
         self.texts.append(
             pa.LargeStringArray.from_buffers(count, pa.py_buffer(offsets), pa.py_buffer(out[: offsets[-1]].tobytes()))

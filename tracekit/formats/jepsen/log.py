@@ -107,7 +107,7 @@ def _behind(source: Source, value: Int64, error: Int64, failed: Mask) -> None:
     """Where only blanks divide an operation's value from why it failed, the value is the first form; the error is any
     text."""
     ends = np.empty(len(value), np.int64)
-    source.kernel.first_forms(source.array, source.json, value, ends, source.stack)
+    source.kernel.first_forms(source.data, source.json, value, ends, source.stack)
     more = failed & (value[:, 0] >= 0) & (ends < value[:, 1]) & (error[:, 0] < 0)
     for row in np.flatnonzero(more).tolist():
         end = int(ends[row])

@@ -107,7 +107,7 @@ def _scan(data: bytes, as_json: bool, keep: tuple[str, ...], one_line: bool) -> 
     batches: list[Int64] = []
     done = 0
     while True:
-        kernel.scan(source.array, int(as_json), int(one_line), source.stack, keys, operations, pairs, state)
+        kernel.scan(source.data, int(as_json), int(one_line), source.stack, keys, operations, pairs, state)
         found = int(state[2])
         if not found:
             break

@@ -67,7 +67,7 @@ def _micro_operations(source: Source, spans: Int64) -> tuple[Int64, Int64]:
     counts, room = np.full(len(spans), -1, np.int64), max(1024, 4 * len(spans))
     while True:
         parts = np.empty((room, 3, 2), np.int64)
-        total = source.kernel.micro_operations(source.array, source.json, spans, counts, parts, source.stack)
+        total = source.kernel.micro_operations(source.data, source.json, spans, counts, parts, source.stack)
         if total >= 0:
             return counts, parts[:total]
         room *= 4
@@ -84,7 +84,7 @@ def independent(
     every cas has a pair there or two more parts; and completions have the keys of their invocations.
     """
     counts, parts = np.empty(len(spans), np.int64), np.empty((len(spans), 3, 2), np.int64)
-    source.kernel.members(source.array, source.json, spans, counts, parts, source.stack)
+    source.kernel.members(source.data, source.json, spans, counts, parts, source.stack)
     first, second, third = (np.ascontiguousarray(parts[:, k]) for k in range(3))
     present = spans[:, 0] >= 0
     cas = f.values == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)

@@ -1,0 +1,76 @@
+"""From a kernel to an object file, by numba. Importing and starting numba takes 0.4 s, so only this file does."""
+
+from __future__ import annotations
+
+import ctypes
+import importlib
+import json
+import warnings
+from collections.abc import Callable
+from types import FunctionType
+from typing import Any
+
+import llvmlite.binding as llvm
+import numba
+import numpy as np
+
+from tracekit.kernels.compiled.loader import ENTRY, parameters, resolve, target, viewed
+
+LLVM_TYPES = {ctypes.c_void_p: "ptr", ctypes.c_int64: "i64", ctypes.c_bool: "i8"}
+
+
+def jit(function: Callable[..., Any]) -> Any:
+    """A kernel that only machine code may call. Without an entry for Python it compiles twice as fast."""
+    compiled = numba.njit(error_model="numpy", no_cpython_wrapper=True, no_cfunc_wrapper=True)(function)
+    if not numba.config.DISABLE_JIT:
+        template = compiled.get_call_template
+        # A constant argument is a number like others; numba would compile a kernel, and all it calls, for each.
+        compiled.get_call_template = lambda args, kws: template([numba.types.unliteral(a) for a in args], kws)
+    return compiled
+
+
+def machine_code(function: FunctionType, types: tuple[str, ...]) -> bytes:
+    """A line of JSON (what the kernel returns, and the symbols it needs) and an object file for this processor.
+
+    Empty if this numba calls functions in another way than the loader does, or needs symbols that the loader lacks.
+    """
+    if numba.config.DISABLE_JIT:
+        return b""
+    compiled, signature = _twin(function), tuple(map(_numba_type, types))
+    compiled.compile(signature)
+    made = compiled.overloads[signature]
+    module = llvm.parse_assembly(compiled.inspect_llvm(signature))
+    entry, result = module.get_function(made.fndesc.llvm_func_name), made.signature.return_type
+    symbols = [symbol for symbol in (*module.functions, *module.global_variables) if symbol.name[:5] != "llvm."]
+    needs = [symbol.name for symbol in symbols if symbol.is_declaration]
+    takes = ["ptr" if argument.type.is_pointer else str(argument.type) for argument in entry.arguments]
+    if takes != [LLVM_TYPES[kind] for kind in parameters(types)] or not all(map(resolve, needs)):
+        return b""
+    entry.name = ENTRY
+    members = result if isinstance(result, numba.types.BaseTuple) else [] if result == numba.none else [result]
+    header = {"returns": ",".join(str(numba.types.unliteral(member)) for member in members), "needs": needs}
+    return b"\n".join([json.dumps(header).encode(), target().emit_object(module)])
+
+
+def through_numba(function: FunctionType) -> Callable[..., Any]:
+    """The kernel with numba's own entry for Python, where `machine_code` gave nothing. It compiles in every run."""
+    if numba.config.DISABLE_JIT:
+        return function
+    why = f"with numba {numba.__version__} the kernel {function.__name__} is compiled in every run; please report it"
+    warnings.warn(why, RuntimeWarning, stacklevel=1)
+    compiled = numba.njit(error_model="numpy", nogil=True)(_twin(function).py_func)
+    return lambda *arguments: compiled(*map(viewed, arguments))
+
+
+def _twin(function: FunctionType) -> Any:
+    file = function.__module__.rpartition(".")[2]
+    return getattr(importlib.import_module(f"{__package__}.{file}"), function.__name__)
+
+
+def _numba_type(name: str) -> Any:
+    kind, *shape = name.split()
+    scalar = numba.from_dtype(np.dtype(kind))
+    if not shape:
+        return scalar
+    dimensions, layout = shape
+    return numba.types.Array(scalar, int(dimensions), "C" if layout == "C" else "A", aligned=layout != "unaligned")

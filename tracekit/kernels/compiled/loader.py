@@ -1,0 +1,147 @@
+"""Runs the object file of a kernel, without importing numba.
+
+numba compiles a function to ``int32 f(result *, exception **, arguments...)``, where an array stands for its owner,
+its parent, size, item size, data, shape and strides. The compiler compares every kernel with `parameters`.
+"""
+
+from __future__ import annotations
+
+import ctypes
+import hashlib
+import json
+import operator
+import os
+import pickle
+import platform
+from collections.abc import Iterable, Iterator
+from functools import cache
+from importlib.machinery import PathFinder
+from importlib.util import find_spec, module_from_spec
+from pathlib import Path
+from types import FunctionType
+from typing import Any
+
+import llvmlite.binding as llvm
+import numpy as np
+
+ENTRY = "tracekit_kernel"
+RETURNED, RETURNED_NONE = 0, -2
+POINTER, INTEGER = ctypes.c_void_p, ctypes.c_int64
+
+
+def signature(arguments: Iterable[Any]) -> tuple[str, ...]:
+    """The types for which a call is compiled: ``int64``, ``bool``, or dtype, dimensions and layout: ``<i4 2 C``.
+
+    Integers of all widths are one type, and so are bytes and arrays, writable or not: each type is a compilation.
+    """
+    return tuple(_type(viewed(argument)) for argument in arguments)
+
+
+def viewed(argument: Any) -> Any:
+    """Bytes as an array. Callers prefer bytes, over which the interpreter is several times faster."""
+    return np.asarray(memoryview(argument)) if isinstance(argument, bytes | bytearray | memoryview) else argument
+
+
+def _type(argument: Any) -> str:
+    if not isinstance(argument, np.ndarray):
+        return "bool" if isinstance(argument, bool | np.bool_) else "int64"
+    flags = argument.flags
+    layout = "unaligned" if not flags.aligned else "C" if flags.c_contiguous else "strided"
+    return f"{argument.dtype.str} {argument.ndim} {layout}"
+
+
+def parameters(types: tuple[str, ...]) -> Iterator[Any]:
+    """The C types of the parameters of a compiled kernel."""
+    yield from (POINTER, POINTER)
+    for kind, *shape in map(str.split, types):
+        if shape:
+            yield from (POINTER, POINTER, INTEGER, INTEGER, POINTER, *[INTEGER] * (2 * int(shape[0])))
+        else:
+            yield ctypes.c_bool if kind == "bool" else INTEGER
+
+
+def _flattened(arguments: Iterable[Any]) -> Iterator[Any]:
+    for value in map(viewed, arguments):
+        if isinstance(value, np.ndarray):  # without an owner: the caller keeps it alive
+            yield from (None, None, value.size, value.itemsize, value.ctypes.data, *value.shape, *value.strides)
+        elif isinstance(value, np.bool_) or -(2**63) <= operator.index(value) < 2**63:
+            yield int(value)
+        else:
+            raise OverflowError(f"{value} does not fit into 64 bits")  # ctypes would cut it silently
+
+
+class _Raised(ctypes.Structure):
+    _fields_ = (("pickled", POINTER), ("size", ctypes.c_int32))
+
+
+class MachineCode:
+    """A compiled kernel, to be called with arguments of its types. Raises what the kernel raises: MemoryError."""
+
+    def __init__(self, types: tuple[str, ...], code: bytes) -> None:
+        line, _, object_file = code.partition(b"\n")
+        header = json.loads(line)
+        self._returns = np.dtype(header["returns"], align=True) if header["returns"] else None
+        self._engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), target())  # it owns the code's memory
+        for name in header["needs"]:
+            llvm.add_symbol(name, resolve(name))
+        self._engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
+        self._engine.finalize_object()
+        self._entry = ctypes.CFUNCTYPE(ctypes.c_int32, *parameters(types))(self._engine.get_function_address(ENTRY))
+
+    def __call__(self, *arguments: Any) -> Any:
+        result = np.zeros((), np.intp if self._returns is None else self._returns)
+        raised = ctypes.POINTER(_Raised)()
+        status = self._entry(result.ctypes.data, ctypes.byref(raised), *_flattened(arguments))
+        if status not in (RETURNED, RETURNED_NONE):
+            error, texts, _ = pickle.loads(ctypes.string_at(raised[0].pickled, raised[0].size))
+            raise error(*texts or ())
+        return None if self._returns is None else result.item()
+
+
+def cache_name(function: FunctionType, types: tuple[str, ...]) -> str:
+    """A file name that depends on all but the sources: types, processor, compiler and its settings."""
+    key = hashlib.sha256(repr((function.__module__, types, _processor(), _compiler())).encode())
+    return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
+
+
+def target() -> Any:
+    """LLVM's description of this machine, with the settings of numba. Each engine needs its own."""
+    llvm.initialize_native_target()
+    llvm.initialize_native_asmprinter()
+    triple, cpu, features = _processor()
+    reloc = "static" if triple.startswith("x86") else "pic" if triple.startswith("powerpc") else "default"
+    return llvm.Target.from_triple(triple).create_target_machine(cpu, features, 3, reloc, "jitdefault", jit=True)
+
+
+@cache
+def _processor() -> tuple[str, str, str]:
+    try:
+        features = llvm.get_host_cpu_features().flatten()
+    except RuntimeError:  # LLVM cannot tell on every system
+        features = ""
+    return llvm.get_process_triple(), llvm.get_host_cpu_name(), features
+
+
+@cache
+def _compiler() -> tuple[object, ...]:
+    settings = sorted(item for item in os.environ.items() if item[0].startswith("NUMBA_"))
+    release = [path.read_bytes() for path in _numba_folder().glob("_version.py")]
+    return release, llvm.llvm_version_info, platform.python_version(), settings
+
+
+def resolve(symbol: str) -> int:
+    """The address of a function of numba's allocator, which is all that kernels call; 0 if there is none."""
+    return _allocator().get(symbol.removeprefix("NRT_"), 0)
+
+
+@cache
+def _allocator() -> dict[str, int]:
+    """numba's allocator is a small extension module, which can be loaded without its package."""
+    spec = PathFinder.find_spec("_nrt_python", [str(_numba_folder() / "core" / "runtime")])
+    return getattr(spec and module_from_spec(spec), "c_helpers", {})
+
+
+def _numba_folder() -> Path:
+    spec = find_spec("numba")
+    assert spec and spec.origin, "numba is a dependency"
+    return Path(spec.origin).parent
