@@ -18,7 +18,7 @@ from tracekit.trace.recorder import Recorder
 ROOT = Path(__file__).parents[1]
 
 FLOORS = [
-    {"errors", "version", "kernels", "pages", "plugins", "samples", "sets", "words"},
+    {"errors", "immutable", "version", "kernels", "pages", "plugins", "samples", "sets", "threads", "words"},
     {"trace"},
     {"vocabulary"},
     {"formats", "order", "history"},

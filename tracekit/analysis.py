@@ -12,8 +12,9 @@ from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.isolation.levels import on_request
 from tracekit.reading import read_trace
-from tracekit.registry import Check, checks, monitor_checks, select_checks
+from tracekit.registry import Check, check_names, checks_about, monitor_checks, select_checks
 from tracekit.results import CheckResult, Result, TraceSummary, Verdict
+from tracekit.sets import unique
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -61,7 +62,8 @@ def analyze(
     if execution.workload and not (named or expect):
         expect = execution.workload.promises
     wanted = ladder.expected(expect) if expect else None
-    candidates = {name: c for name, c in checks().items() if c.asked is None or c.asked(execution.options)}
+    known = checks_about(execution.topics)
+    candidates = {name: c for name, c in known.items() if c.asked is None or c.asked(execution.options)}
     applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | monitors
     for asked in (*globs, wanted or set()):
         if asked.isdisjoint(applicable):
@@ -81,7 +83,7 @@ def analyze(
         trace=_summary(execution.trace),
         checks=tuple(results),
         rests_on=_rests_on(execution, results),
-        not_checked=_not_checked(list(applicable.values()), execution, left, len(applicable) - len(chosen)),
+        not_checked=_not_checked(applicable, execution, left, len(applicable) - len(chosen)),
         ladder=ladder.summary(results),
         broken_assumptions=tuple(
             dict.fromkeys(
@@ -163,7 +165,7 @@ def _is_required(candidate: Check, execution: Execution, named: set[str], expect
         return False
     claims = execution.trace.run.claims
     if claims is not None:
-        return any(_is_claimed(candidate, claim) for claim in claims)
+        return any(_is_claimed(candidate.name, claim) for claim in claims)
     return not candidate.measured or candidate.declared(execution)
 
 
@@ -188,12 +190,12 @@ def _unknown_claims(claims: Sequence[str]) -> list[CheckResult]:
     return [
         CheckResult(check=claim, required=True, reasons=(why,))
         for claim in claims
-        if not any(_is_claimed(known, claim) for known in checks().values())
+        if not any(_is_claimed(known, claim) for known in check_names())
     ]
 
 
-def _is_claimed(candidate: Check, claim: str) -> bool:
-    return fnmatchcase(candidate.name, claim) or candidate.family == claim
+def _is_claimed(name: str, claim: str) -> bool:
+    return fnmatchcase(name, claim) or name.partition(".")[0] == claim
 
 
 def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
@@ -233,7 +235,7 @@ def _summary(trace: Trace) -> TraceSummary:
 def title(trace: Trace) -> str:
     """``raft: 5 nodes, 4 clients, seed 7, async network``: what is known of it."""
     run = trace.run
-    invoking = {trace.processes[code] for code in set(trace.process[trace.is_kind(Kind.INVOKE)].tolist())}
+    invoking = {trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))}
     # A client that goes on under a new name after an unanswered operation (c1.2) is still the client c1.
     clients = len({name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0] for name in invoking})
     number, what = (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
@@ -271,10 +273,10 @@ def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str
 
 
 def _not_checked(
-    applicable: Sequence[Check], execution: Execution, left: Sequence[str], unasked: int
+    applicable: Mapping[str, Check], execution: Execution, left: Sequence[str], unasked: int
 ) -> tuple[str, ...]:
-    there = {c.family for c in applicable}
-    absent = sorted({c.family for c in checks().values() if c.asked is None} - there)
+    there = {c.family for c in applicable.values()} | {"predicate"}  # asked for, whatever the events
+    absent = sorted({name.partition(".")[0] for name in check_names()} - there)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     phrases += ["liveness"] if not execution.trace.run.quiescent else []
     if absent:
@@ -284,7 +286,7 @@ def _not_checked(
             else f"{absent[0]}, which has no events here"
         )
     for searches, why in ((True, "a search that may take long (NP-hard)"), (False, "much work")):
-        names = [name for name in left if checks()[name].search is searches]
+        names = [name for name in left if applicable[name].search is searches]
         if names:
             phrases.append(f"{', '.join(names)}: {why}, so run only where required (--check NAME, --expect MODEL)")
     return tuple(phrases)

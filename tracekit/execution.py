@@ -129,7 +129,18 @@ class Execution:
     @cached_property
     def operations(self) -> Operations:
         """What clients invoked and what they were answered."""
-        return operations_of(self.trace)
+        return operations_of(self.trace, self.program_order)
+
+    @property
+    def topics(self) -> frozenset[str]:
+        """What the run is about: kinds of events, functions that clients call, columns, the domains of events and
+        fields (``raft``); ``model`` and ``expression`` where one was given. O(n)."""
+        trace, f = self.trace, self.trace.get("f")
+        found = [kind.label for kind in Kind if trace.is_kind(kind).any()]
+        found += [name.partition(".")[0] for name in (*trace.names, *trace.columns)]
+        found += f.texts.to_pylist() if f is not None and f.texts is not None else []
+        given = {"model": self.model_name, "expression": self.options.never or self.options.inevitable}
+        return frozenset([*found, *filter(given.get, given)])
 
     @property
     def model_name(self) -> str | None:

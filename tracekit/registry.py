@@ -9,15 +9,17 @@ import importlib
 import inspect
 import pkgutil
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Set
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache, partial
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING
 
 from tracekit.errors import TracekitError, nearest
-from tracekit.pages import Page, pages
+from tracekit.immutable import immutable_value
+from tracekit.pages import Page, page_names, pages
 from tracekit.plugins import installed, named
 
 if TYPE_CHECKING:
@@ -103,16 +105,40 @@ def check(
     return register
 
 
-@cache
 def checks() -> Mapping[str, Check]:
-    """Every check by name, in order of name."""
-    import tracekit.checks
-    import tracekit.consistency
-    import tracekit.isolation.levels
+    """Every check by name, in order of name. This imports all of them: see `check_names` and `checks_about`."""
+    return _checks_outside(())
 
-    _import_all(tracekit.checks.__path__, "tracekit.checks.")
-    _import_all(tracekit.consistency.__path__, "tracekit.consistency.")
-    return dict(sorted((_CHECKS | installed("tracekit.checks", _adopt_check, _CHECKS)).items()))
+
+def checks_about(topics: Set[str]) -> Mapping[str, Check]:
+    """The checks that may apply to a run with these `Execution.topics`, in order of name. No others are imported."""
+    from tracekit.checks import IMPORTED_FOR
+
+    return _checks_outside(tuple(f"tracekit.{name}." for name, some in IMPORTED_FOR.items() if topics.isdisjoint(some)))
+
+
+def check_names() -> list[str]:
+    """The names of all checks, in order, without importing ours: each of these has a page."""
+    return sorted([*page_names(), *_plugged_checks()])
+
+
+def find_check(name: str) -> Check | None:
+    """The check of that name, if there is one. One that has run costs no further import."""
+    return _CHECKS.get(name) or checks().get(name)
+
+
+@cache
+def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
+    for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.levels"):
+        _import_all(name, skipped)
+    # Whatever was imported before: an analysis does not depend on earlier ones.
+    own = {name: c for name, c in _CHECKS.items() if not f"{c.run.__module__}.".startswith(skipped)}
+    return dict(sorted((own | _plugged_checks()).items()))
+
+
+@cache
+def _plugged_checks() -> dict[str, Check]:
+    return installed("tracekit.checks", _adopt_check, page_names())
 
 
 def _adopt_check(name: str, offer: object) -> dict[str, Check]:
@@ -140,7 +166,7 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     ------
     TracekitError: TK301 where nothing matches, with the nearest names.
     """
-    names = [*checks(), *monitors]
+    names = [*check_names(), *monitors]
     found = [n for n in names if fnmatchcase(n, pattern) or n.partition(".")[0] == pattern]
     if not found:
         near = nearest(pattern, names)
@@ -183,16 +209,14 @@ class Format:
 @cache
 def formats() -> Mapping[str, Format]:
     """Every foreign format by name, in order of name."""
-    import tracekit.formats
-
-    modules = _import_all(tracekit.formats.__path__, "tracekit.formats.")
+    modules = _import_all("tracekit.formats")
     found: list[Format] = [module.FORMAT for module in modules if hasattr(module, "FORMAT")]
     found += [format for module in modules for format in getattr(module, "FORMATS", ())]
     found += installed("tracekit.formats", partial(named, kind=Format), {"parquet", *(f.name for f in found)}).values()
     return {f.name: f for f in sorted(found, key=lambda f: f.name)}
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Export:
     """A way in which a trace can be written; its module in ``exports`` has it as ``EXPORT``.
 
@@ -216,12 +240,15 @@ class Export:
 @cache
 def exports() -> Mapping[str, Export]:
     """Every way to write a trace by name, in order of name."""
-    import tracekit.exports
-
-    modules = _import_all(tracekit.exports.__path__, "tracekit.exports.")
+    modules = _import_all("tracekit.exports")
     found: list[Export] = [module.EXPORT for module in modules if hasattr(module, "EXPORT")]
     return {e.name: e for e in sorted(found, key=lambda e: e.name)}
 
 
-def _import_all(path: list[str], prefix: str) -> list[object]:
-    return [importlib.import_module(info.name) for info in pkgutil.walk_packages(path, prefix)]
+def _import_all(name: str, skipped: tuple[str, ...] = ()) -> list[ModuleType]:
+    """A module and all below it, but for those whose name and a dot begin with one of `skipped`."""
+    if f"{name}.".startswith(skipped):
+        return []
+    module = importlib.import_module(name)
+    below = pkgutil.iter_modules(getattr(module, "__path__", []), f"{name}.")
+    return [module, *(found for info in below for found in _import_all(info.name, skipped))]

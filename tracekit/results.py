@@ -12,6 +12,7 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from tracekit.errors import CheckFailed, TracekitError, nearest
+from tracekit.immutable import immutable_value
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -36,7 +37,7 @@ EXIT_CODES: Mapping[Verdict, int] = {
 }
 
 
-@dataclass(frozen=True)
+@immutable_value
 class WitnessEvent:
     """One event of a witness: its public name, its source's place, and what it did, in a few words."""
 
@@ -45,7 +46,7 @@ class WitnessEvent:
     source: str | None = None
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Edge:
     """Why one event of a witness comes before (or is tied to) another: ``message 207``, ``same process``.
 
@@ -58,7 +59,7 @@ class Edge:
     message: tuple[str, str] | None = None
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Step:
     """One step of a violation's story, which terminal and page tell alike.
 
@@ -237,7 +238,7 @@ def _violation(violation: Violation) -> dict[str, Any]:
     }
 
 
-@dataclass(frozen=True)
+@immutable_value
 class TraceSummary:
     """What the result says about the trace that it is about."""
 

@@ -43,5 +43,6 @@ def quorum(votes: Answers, needed: int) -> Answers:
 
 def majority(votes: Answers, unnamed: int = 0) -> Answers:
     """Whether more than half of the voters say yes. unnamed: how many more there are, of whom nothing is known."""
-    votes = np.pad(votes, ((0, 0), (0, unnamed)), constant_values=MAYBE)
+    if unnamed:
+        votes = np.hstack([votes, np.full((len(votes), unnamed), MAYBE)])
     return quorum(votes, votes.shape[1] // 2 + 1) if votes.shape[1] else np.full(len(votes), MAYBE)

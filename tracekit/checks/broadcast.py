@@ -7,7 +7,6 @@ Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming", c
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -21,13 +20,14 @@ from tracekit.checks.rules import Finding, every, one, rule, together
 from tracekit.checks.silence import ANYBODY, Silence
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps(Facts):
     """Broadcasts, or deliveries. life: a number for the process and its start; one that restarts begins anew."""
 
@@ -35,7 +35,7 @@ class Steps(Facts):
     message: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Common(Facts):
     """Messages that two lives delivered: the one at `at`, the other at `there`."""
 
@@ -68,10 +68,10 @@ class Broadcasts(Timeline):
 
     def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each process delivered, in its order, around the events in question."""
-        table, asked = Table(self, places), self.delivered.message[np.isin(self.delivered.at, places)]
+        table, asked = Table(self, places), self.delivered.message[isin(self.delivered.at, places)]
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
-            found = np.flatnonzero(np.isin(own.message, asked))
+            found = np.flatnonzero(isin(own.message, asked))
             for k in range(max(0, found[0] - 2), min(len(own), found[-1] + 3, found[0] + 8)) if len(found) else ():
                 table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", self.message(own.at[k]))
         return table.moment("Messages in the order in which each process delivered them")
@@ -125,7 +125,7 @@ def integrity(b: Broadcasts) -> Finding:
     return together(
         b, "delivery", one("at", per=["life", "message"], of=delivered, describe=again, examined=0),
         every(delivered, answers, unsent, f"no broadcast of its message is recorded, but {b.unrecorded}",
-              certain=np.isin(np.arange(len(delivered)), case[early])),
+              certain=isin(np.arange(len(delivered)), case[early])),
     )  # fmt: skip
 
 

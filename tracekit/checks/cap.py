@@ -7,7 +7,6 @@ linearizable, and under a partition no service is both.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -21,6 +20,8 @@ from tracekit.consistency.session_history import applies as reads_and_writes
 from tracekit.consistency.staleness_measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
 
@@ -38,7 +39,7 @@ LISTED = 10
 """Partitions, and operations of each side, that are listed one by one."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Splits(Facts):
     """Partitions, each from its event until it heals or another one begins. end: its time; `until`: its place or -1."""
 
@@ -47,7 +48,7 @@ class Splits(Facts):
     until: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Requests(Facts):
     """That a side of a partition was asked for an operation, first at `at`.
 
@@ -75,7 +76,7 @@ class Partitions(Timeline):
         """In order of time."""
         begins = self.named(*PARTITIONS)
         at = np.flatnonzero((begins | self.named(*HEALED)) & (self.time >= 0))
-        at = at[np.lexsort((self.rows[at], self.time[at]))]
+        at = at[order_by(self.time[at], self.rows[at])]
         after = np.append(at[1:], -1)[: len(at)]
         last = int(self.time.max(initial=0))
         found = Splits(at, self.time[at], np.where(after >= 0, self.time[after], last), after)
@@ -137,7 +138,7 @@ class Partitions(Timeline):
         """Shape (n,): when the message sent at each place arrived; where that is not known, when it was sent."""
         arrived, send_of = self.time.copy(), self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
-        received = received[np.argsort(-self.time[received], kind="stable")]  # of several copies the first counts
+        received = received[order_by(-self.time[received])]  # of several copies the first counts
         arrived[self.places[send_of[received]]] = self.time[received]
         return arrived
 
@@ -145,8 +146,8 @@ class Partitions(Timeline):
     def requests(self) -> Requests:
         """What was asked during partitions: by messages that arrived; of clients without any, by their operations."""
         operations, order = self.execution.operations, np.argsort(self.invoked)
-        client = np.isin(np.arange(len(self.names)), operations.process)
-        lost = np.isin(self.rows, self.execution.messages.undelivered) & np.append(self._receives, False)[self.peer]
+        client = isin(np.arange(len(self.names)), operations.process)
+        lost = isin(self.rows, self.execution.messages.undelivered) & np.append(self._receives, False)[self.peer]
         sent = np.flatnonzero(self.kind(Kind.SEND) & client[self.process] & ~lost)
         of = np.append(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
         sent, of = (part[(of >= 0) & self._within(sent, of)] for part in (sent, of))
@@ -256,7 +257,7 @@ def _given_up(without: Requests, behind: Requests | None) -> list[str]:
 
 
 def _longest(p: Partitions) -> list[int]:
-    longest: list[int] = np.argsort(p.splits.begin - p.splits.end, kind="stable")[:LISTED].tolist()
+    longest: list[int] = order_by(p.splits.begin - p.splits.end)[:LISTED].tolist()
     return sorted(longest)
 
 

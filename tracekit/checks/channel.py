@@ -6,7 +6,6 @@ Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distrib
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -18,10 +17,11 @@ from tracekit.checks.rows import Codes, Rows
 from tracekit.checks.rules import Finding, never, rule, together
 from tracekit.checks.silence import Silence
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Origin
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, order_by, unique
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.words import count, duration, listed
@@ -35,7 +35,7 @@ def messages_recorded(execution: Execution) -> bool:
     return bool(execution.trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Receipts(Facts):
     """Messages where they were received."""
 
@@ -199,14 +199,14 @@ def _changed(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:
 def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
     """Whether the sender sent the message several times, and one copy had, or may have had, the value received.
     Lists of several copies are not compared."""
-    again: Bool = np.isin(rows, c.messages.uncertain)
+    again: Bool = isin(rows, c.messages.uncertain)
     if not again.any() or isinstance(column, ListColumn):
         return again
     identity, sends = c.messages.identity, c.messages.sends
-    _, value = np.unique(column.values, return_inverse=True)
+    _, value = factorize(column.values)
     pair = identity * (len(c.trace) + 1) + value
-    equal = np.isin(pair[rows], pair[sends[column.present[sends]]])
-    unknown = np.isin(identity[rows], identity[sends[~column.present[sends]]])
+    equal = isin(pair[rows], pair[sends[column.present[sends]]])
+    unknown = isin(identity[rows], identity[sends[~column.present[sends]]])
     return again & (equal | unknown)
 
 
@@ -249,7 +249,7 @@ def _without_ids(c: Channels) -> Finding:
 def _facts(c: Channels) -> dict[str, int]:
     messages = c.messages
     dropped = messages.identity[c.trace.named("fault.drop")]
-    lost = int(np.isin(messages.identity[messages.undelivered], dropped).sum()) if len(dropped) else 0
+    lost = int(isin(messages.identity[messages.undelivered], dropped).sum()) if len(dropped) else 0
     return {
         "sent": len(messages.sends),
         "received": len(messages.receives),
@@ -279,13 +279,13 @@ def fifo(c: Channels) -> Finding:
         return Finding(0, reasons=("messages carry no ids (column message): by their order they cannot be told apart",))
     receipts, index, process = c.first_receipts(), c.execution.program_order.index, c.trace.process
     if not c.execution.program_order.in_file_order:
-        receipts = receipts[np.argsort(index[receipts.at], kind="stable")]
-    channels, channel = np.unique(c.channel(process[receipts.send], process[receipts.at]), return_inverse=True)
+        receipts = receipts[order_by(index[receipts.at])]
+    channels, channel = factorize(c.channel(process[receipts.send], process[receipts.at]))
     last, before = np.full(len(channels), -1), np.full(len(receipts), -1)
     sent = index[receipts.send]
     kernels("channels", work=len(receipts)).overtaken(channel, sent, last, before)
     late = np.flatnonzero(before >= 0)
-    late = late[np.lexsort((receipts.at[late], c.execution.happens_before.lamport(receipts.at[late])))]
+    late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
     facts = {
         "received in their channel's order": len(receipts) - len(late),
         "overtaken": len(late),

@@ -14,6 +14,7 @@ from tracekit.checks.rules import SHOWN, Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.order.clocks import Pair, Readings
 from tracekit.results import Violation
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.words import clock_reading, count, duration
@@ -107,7 +108,7 @@ def physical(times: Times) -> Finding:
     if not compared:
         why = f"of {count(int(times.timed.sum()), 'event')} with a time, none is a receive after one of another process"
         return Finding(0, reasons=(why,))
-    order = np.lexsort((early, times.execution.happens_before.lamport(early)))
+    order = order_by(times.execution.happens_before.lamport(early), early)
 
     def describe(i: int) -> Violation:
         row, cause = int(early[order[i]]), int(causes[order[i]])
@@ -131,7 +132,7 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
     highest, holder = times.latest()
     receives = order.receives
     process, reading = trace.process[receives], times.time[receives]
-    known = times.timed[receives] & ~np.isin(receives, order.unordered)
+    known = times.timed[receives] & ~isin(receives, order.unordered)
     worst, cause = np.zeros(len(receives), np.int64), np.full(len(receives), -1, np.int64)
     compared = np.zeros(len(receives), np.bool_)
     for p in range(len(trace.processes)):

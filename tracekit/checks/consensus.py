@@ -6,7 +6,6 @@ Fischer, Lynch & Paterson 1985: where delays have no bound, a deterministic prot
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -20,6 +19,7 @@ from tracekit.checks.silence import ANYBODY, Silence
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.results import Violation
 from tracekit.sets import unique
 from tracekit.trace.schema import Kind
@@ -31,7 +31,7 @@ FEW = 3
 """So many decisions are told one by one."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Values(Facts):
     """Values that processes propose, hold or decide. round: the one that the process was in."""
 

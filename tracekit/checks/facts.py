@@ -3,23 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Generic, Self, TypeVar, overload
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
+from tracekit.immutable import immutable
+from tracekit.sets import factorize, isin, order_by
 
 NOT_KNOWN = -1
 """A value that was not recorded, in every column of numbers or codes."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Facts:
     """One row a fact, one array a column. A relation of its own is a subclass with its columns::
 
-        @dataclass(frozen=True, eq=False)
+        @immutable
         class Votes(Facts):
             voter: Int64
             term: Int64
@@ -51,7 +52,7 @@ class Facts:
 
     def by(self, *names: str) -> Self:
         """Sorted; equal ones stay in their order. O(n log n)."""
-        return self[np.argsort(self.codes(*names), kind="stable")]
+        return self[order_by(self.codes(*names))]
 
     def per(self, *names: str) -> Groups[Self]:
         """Those together that agree in some columns; each group in the order in which the facts stood. O(n log n)."""
@@ -66,7 +67,7 @@ class Facts:
     def _sorted(self, *names: str) -> tuple[Int64, Int64]:
         """The order by some columns, and where in it their values are new."""
         codes = self.codes(*names)
-        order = np.argsort(codes, kind="stable")
+        order = order_by(codes)
         return order, np.flatnonzero(np.append(True, np.diff(codes[order]) != 0)[: len(order)])
 
     def codes(self, *names: str) -> Int64:
@@ -76,7 +77,7 @@ class Facts:
     def among(self, other: Facts, *names: str, **renamed: str) -> Bool:
         """Which facts agree in some columns with any of another relation; renamed: mine=theirs. O(n log n)."""
         mine, others = _codes(_keys(self, other, names, renamed))
-        return np.isin(mine, others)
+        return isin(mine, others)
 
     def joined(self, other: Facts, *names: str, **renamed: str) -> tuple[Int64, Int64]:
         """Every pair of a fact of this relation and one of another that agree in some columns, as row numbers.
@@ -85,7 +86,7 @@ class Facts:
         others. O(n log n + pairs).
         """
         mine, others = _codes(_keys(self, other, names, renamed))
-        order = np.argsort(others, kind="stable")
+        order = order_by(others)
         low, high = (np.searchsorted(others[order], mine, side) for side in ("left", "right"))
         which, at = spans(low, high)
         return which, order[at]
@@ -94,7 +95,7 @@ class Facts:
 FactsT = TypeVar("FactsT", bound=Facts)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Groups(Sequence[FactsT], Generic[FactsT]):
     """Facts that agree in some columns, group after group.
 
@@ -175,7 +176,7 @@ def _codes(tables: Sequence[Sequence[Int64]]) -> list[Int64]:
         low = int(column.min(initial=0))
         width = int(column.max(initial=0)) - low + 1
         if span * width >= 1 << 62:  # make both dense again, so that no product overflows
-            column, low, width = np.unique(column, return_inverse=True)[1], 0, len(column) + 1
-            codes, span = np.unique(codes, return_inverse=True)[1], len(column) + 1
+            column, low, width = factorize(column)[1], 0, len(column) + 1
+            codes, span = factorize(codes)[1], len(column) + 1
         codes, span = codes * width + (column - low), span * width
     return np.split(codes, np.cumsum(lengths)[:-1])

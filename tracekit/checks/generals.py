@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -15,6 +14,7 @@ from tracekit.checks.recorded import not_recorded
 from tracekit.checks.rules import Finding, every, one, rule
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.results import Violation
 from tracekit.sets import unique
 from tracekit.trace.schema import Kind
@@ -24,7 +24,7 @@ EVENTS = 2000
 """Events that a picture takes into account."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Orders(Facts):
     """Orders that loyal generals give, or obey."""
 

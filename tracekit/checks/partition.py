@@ -7,7 +7,7 @@ lost: Jepsen's workload for Kafka, in its analysis of Redpanda 21.10.1 (2022).
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -20,7 +20,9 @@ from tracekit.checks.recorded import not_recorded
 from tracekit.checks.rules import Finding, every, one, rule
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -32,7 +34,7 @@ OVERTAKEN = (
 )
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Records(Facts):
     """Records at their offsets."""
 
@@ -41,7 +43,7 @@ class Records(Facts):
     record: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Deliveries(Records):
     """Records that consumers get: consumer after consumer, partition after partition, each in program order.
 
@@ -58,7 +60,7 @@ class Deliveries(Records):
     held: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Turns(Facts):
     """Where partitions are assigned or given up."""
 
@@ -91,7 +93,7 @@ class Partitions(Timeline):
         steps = groups.facts
         turn = np.maximum.accumulate(np.where(got[steps.at], -1, np.arange(len(steps))))
         # An event that does not say of which partition or offset may be of any
-        known = (turn >= groups.bounds[groups.of]) & ~np.isin(self.process[steps.at], self.process[self.nameless])
+        known = (turn >= groups.bounds[groups.of]) & ~isin(self.process[steps.at], self.process[self.nameless])
         steps = replace(steps, since=np.where(known, steps.at[turn], -1), held=known & steps.held[turn])
         return steps[(got & self.placed)[steps.at]]
 
@@ -134,7 +136,7 @@ class Partitions(Timeline):
         if not near:
             return None
         for records, verb in ((self.appended, "appends"), (self.delivered, "gets")):
-            for at in records.at[(records.partition == self.partition[places[-1]]) & np.isin(records.offset, near)]:
+            for at in records.at[(records.partition == self.partition[places[-1]]) & isin(records.offset, near)]:
                 record = self.value("partition.record", at) if "partition.record" in self.trace else None
                 table.add(at, f"{self.name(at)} {verb}", f"offset {offset[at]}", "✓" if record is None else record)
         return table.moment(f"Records of {self.value('partition.name', places[-1])}", (f"offset {k}" for k in near))
@@ -175,7 +177,7 @@ def durability(p: Partitions) -> Finding:
     found = appended.among(got, "partition", "offset")
     missing, steps = appended[~found], np.flatnonzero(p.follows & (np.diff(got.offset) > 1))
     whose = got.codes("group", "partition")
-    by = np.lexsort((got.offset, whose))  # what a group got, whichever consumer it was
+    by = order_by(whose, got.offset)  # what a group got, whichever consumer it was
     gaps = np.flatnonzero((np.diff(whose[by]) == 0) & (np.diff(got.offset[by]) > 1))
     low, high = np.append(steps, by[gaps]), np.append(steps + 1, by[gaps + 1])
     # Which of the missing records lie between two deliveries: all three in one order of partitions and offsets
@@ -183,7 +185,7 @@ def durability(p: Partitions) -> Finding:
     places, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
     step, case = spans(np.searchsorted(places, before), np.searchsorted(places, after))
     sure = got.held[low[step]] & (step < len(steps))
-    by = np.lexsort((step, ~sure, case))
+    by = order_by(case, ~sure, step)
     passed, which = np.unique(case[by], return_index=True)
     step, sure = step[by[which]], sure[by[which]]
     why = UNASSIGNED if (~sure & (step < len(steps))).any() else HANDED_OVER

@@ -11,6 +11,7 @@ import numpy as np
 from tracekit.checks.answers import NO, YES, Answers, Bool, Int64, unless
 from tracekit.checks.facts import Facts
 from tracekit.checks.timeline import Timeline
+from tracekit.sets import isin
 from tracekit.trace.schema import Kind
 
 
@@ -45,7 +46,7 @@ class Past:
     ) -> None:
         self.timeline = timeline
         messages = timeline.execution.messages
-        receives = timeline.rows[timeline.kind(Kind.RECEIVE) & np.isin(timeline.process, members)]
+        receives = timeline.rows[timeline.kind(Kind.RECEIVE) & isin(timeline.process, members)]
         matched = messages.send_of[receives] >= 0
         unheard = tuple(answer for request, answer in answers.items() if self._is_unheard(request, answer))
         sound = bool(len(receives) and matched.all() and not len(messages.uncertain))

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.execution import Execution
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.assemble import describe, fits
 from tracekit.vocabulary import domain_fields
 
@@ -58,7 +58,7 @@ def gaps_in_seq(execution: Execution, processes: NDArray[np.integer[Any]] | None
     trace = execution.trace
     rows = execution.program_order.gaps(trace)
     if processes is not None:
-        rows = rows[np.isin(trace.process[rows], processes)]
+        rows = rows[isin(trace.process[rows], processes)]
     if not len(rows):
         return ""
     where = f"before {trace.event(int(rows[0]))}" + (f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else "")

@@ -8,7 +8,7 @@ undecided, how many violations are described.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import wraps
 from typing import Any, Protocol, TypeVar
 
@@ -18,6 +18,7 @@ from tracekit.checks.answers import MAYBE, NO, Answers, Bool, Int64, unless
 from tracekit.checks.facts import Facts
 from tracekit.checks.recorded import ORDER_FIELDS, domain_occurs, gaps_in_seq, not_recorded
 from tracekit.execution import Execution, Options
+from tracekit.immutable import immutable_value
 from tracekit.registry import check
 from tracekit.results import CheckResult, Violation
 from tracekit.words import count, plural
@@ -42,7 +43,7 @@ ReadingT = TypeVar("ReadingT", bound=Reading)
 FactsT = TypeVar("FactsT", bound=Facts)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Finding:
     """What a rule says of a run.
 

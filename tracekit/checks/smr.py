@@ -7,7 +7,7 @@ approach"; requests executed once: Lampson 1996, "How to build a highly availabl
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any
 
@@ -19,9 +19,10 @@ from tracekit.checks.recorded import not_recorded, recorded
 from tracekit.checks.rules import Finding, every, one, rule
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import both, count
 
@@ -32,7 +33,7 @@ NEAR, APPLIED = 2, 500
 """Indices beside that in question, and commands, that a picture takes into account."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps(Facts):
     """What happens to copies: copy after copy, in program order.
 
@@ -57,7 +58,7 @@ class Steps(Facts):
     restart: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Place(Facts):
     """Which machine of a process an event speaks of; -1: none by name."""
 
@@ -65,7 +66,7 @@ class _Place(Facts):
     machine: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Repeated(Facts):
     """A request executed (`at`), and where it had been before (`earlier`); both as numbers of steps."""
 
@@ -104,7 +105,7 @@ class Machines(Timeline):
         """Events about machines, and stops of processes that have some, once for each machine."""
         stops = self._restart | self._crash
         says = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
-        says |= stops & np.isin(self.process, self.process[says])
+        says |= stops & isin(self.process, self.process[says])
         at = np.flatnonzero(says & ~self.kind(Kind.FAULT) & self.honest[self.process])
         again = np.append(self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False)
         at = at[~(self._crash[at] & again[: len(at)])]  # a crash whose restart is recorded says nothing more
@@ -164,12 +165,12 @@ class Machines(Timeline):
         """What each copy applied, at the indices around that in question."""
         steps, table = self.steps, Table(self, places)
         last = steps[steps.at == places[-1]]
-        own = self.applied & np.isin(steps.machine, last.machine)
+        own = self.applied & isin(steps.machine, last.machine)
         indices = unique(steps.index[own])
         middle = int(np.searchsorted(indices, last.index.max(initial=-1)))
         indices = indices[max(0, middle - NEAR) : middle + NEAR + 1]
         states = {"states", "state"} & facts.keys()
-        for step in np.flatnonzero(own & np.isin(steps.index, indices))[:APPLIED]:
+        for step in np.flatnonzero(own & isin(steps.index, indices))[:APPLIED]:
             at = steps.at[step]
             what = self.value("smr.state" if states and self.present("smr.state")[at] else "smr.command", at)
             table.add(at, self.name(at), f"index {steps.index[step]}", what)

@@ -53,7 +53,8 @@ class Faults(Timeline):
         if not len(self.moment):
             return None
         change = self.kind(Kind.CRASH).astype(np.int64) - self.kind(Kind.RESTART)
-        return int(np.cumsum(change[np.argsort(self.moment)]).max(initial=0))
+        at = np.flatnonzero(change)
+        return int(np.cumsum(change[at][np.argsort(self.moment[at])]).max(initial=0))
 
 
 def _failed(execution: Execution) -> bool:

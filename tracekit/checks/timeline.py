@@ -20,7 +20,7 @@ from tracekit.checks.facts import FactsT
 from tracekit.checks.recorded import cut_off
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, order_by, unique
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.words import with_subjects
@@ -41,10 +41,10 @@ class Timeline:
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
-        self.rows = execution.program_order.rows
-        self.process = self.trace.process[self.rows].astype(np.int64)
-        self.first = np.append(True, np.diff(self.process) != 0)[: len(self.rows)]
-        self.begin = np.maximum.accumulate(np.where(self.first, np.arange(len(self.rows)), 0))
+        self.rows, starts = execution.program_order.rows, execution.program_order.starts
+        self.process = np.repeat(np.arange(len(starts) - 1), np.diff(starts))
+        self.begin = np.repeat(starts[:-1], np.diff(starts))
+        self.first = self.begin == np.arange(len(self.rows))
 
     @property
     def places(self) -> Int64:
@@ -60,9 +60,11 @@ class Timeline:
         found = self.trace.get(column)
         if found is None or found.texts is not None:
             return np.full(len(self.rows), -1)
-        numbers = found.values if found.valid is None else np.where(found.valid, found.values, -1)
-        ordered: Int64 = numbers[self.rows].astype(np.int64, copy=False)
-        return ordered
+        if found.valid is None:
+            return found.values.take(self.rows).astype(np.int64, copy=False)
+        numbers, at = np.full(len(self.rows), -1), np.flatnonzero(found.valid.take(self.rows))  # mostly few
+        numbers[at] = found.values.take(self.rows.take(at))
+        return numbers
 
     def texts(self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)) -> Int64:
         """A column of texts as codes; -1 where absent. code: that of a text; None: any, equal for equal texts. at: the
@@ -80,7 +82,7 @@ class Timeline:
         found = self.trace.get(column)
         if found is None or found.texts is not None:
             return self.texts(column, code)
-        distinct, codes = np.unique(found.values, return_inverse=True)
+        distinct, codes = factorize(found.values)
         if code is not None:
             codes = np.array([code(str(value)) for value in distinct.tolist()], np.int64)[codes]
         return np.where(found.present, codes, -1)[self.rows]
@@ -100,11 +102,22 @@ class Timeline:
 
     def named(self, *names: str) -> Bool:
         """Events of one of the names."""
-        return self.trace.named(*names)[self.rows]
+        column = self.trace.get("name")
+        codes = [] if column is None or column.texts is None else map(column.code, names)
+        return isin(self._name, [code for code in codes if code >= 0])
 
     def kind(self, *kinds: Kind) -> Bool:
         """Events of one of the kinds."""
-        return self.trace.is_kind(*kinds)[self.rows]
+        return isin(self._kind, kinds)
+
+    @cached_property
+    def _name(self) -> NDArray[Any]:
+        column = self.trace.get("name")
+        return self.rows if column is None else column.values[self.rows]
+
+    @cached_property
+    def _kind(self) -> NDArray[np.int8]:
+        return self.trace.kind[self.rows]
 
     @cached_property
     def one_recorder(self) -> bool:
@@ -124,7 +137,7 @@ class Timeline:
         if found is None or found.texts is not None or not bool(found.present.all()):
             return np.empty(0, np.int64)
         rank = np.empty(len(self.rows), np.int64)
-        rank[np.lexsort((self.rows, self.numbers(column)))] = np.arange(len(self.rows))
+        rank[order_by(self.numbers(column), self.rows)] = np.arange(len(self.rows))
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
     # Processes, as places in `names`
@@ -206,12 +219,17 @@ class Timeline:
         """What was last known within the process; -1 before the first time."""
         if not known.any():
             return np.full(len(values), -1)
-        place = np.maximum.accumulate(np.where(known, np.arange(len(values)), -1))
-        return np.where(place >= self.begin, values[np.maximum(place, 0)], -1)
+        if known.all():
+            return values.copy()
+        at = np.flatnonzero(known | self.first)
+        return np.repeat(np.where(known[at], values[at], -1), np.diff(at, append=len(values)))
 
     def before(self, values: NDArray[Any]) -> NDArray[Any]:
         """The state before each event; -1 at a process's first."""
-        return np.where(self.first, -1, np.roll(values, 1))
+        earlier = np.empty(len(values), np.result_type(values, -1))
+        earlier[1:] = values[:-1]
+        earlier[self.first] = -1
+        return earlier
 
     def highest(self, values: Int64) -> Int64:
         """The largest value of the process so far."""
@@ -231,7 +249,7 @@ class Timeline:
     def covered(self) -> Bool:
         """Shape (names,): processes that are recorded, from their start to their end as far as is declared."""
         declared = [name not in self.trace.run.partial for name in self.names]
-        known: Bool = np.isin(np.arange(len(self.names)), self.process) & declared & ~self.cut_short & ~self.lacking
+        known: Bool = self.shows(self.first) & declared & ~self.cut_short & ~self.lacking
         return known
 
     @cached_property
@@ -248,8 +266,8 @@ class Timeline:
         name, orphans = self.texts("name"), np.zeros(len(self.rows), np.bool_)
         orphans[self.execution.messages.orphans] = True
         lost, sent = orphans[self.rows] & (self.peer >= 0), self.kind(Kind.SEND)
-        missed = np.isin(_pairs(self.peer[lost], name[lost]), _pairs(self.process[sent], name[sent]))
-        return np.isin(np.arange(len(self.names)), self.peer[lost][missed])
+        missed = isin(_pairs(self.peer[lost], name[lost]), _pairs(self.process[sent], name[sent]))
+        return isin(np.arange(len(self.names)), self.peer[lost][missed])
 
     def shows(self, events: Bool) -> Bool:
         """Shape (names,): processes that have such an event. events: by place."""
@@ -271,7 +289,7 @@ class Timeline:
         domains = tuple(f"{name.partition('.')[0]}." for name in names)
         at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
         first = at[np.unique(self.process[at], return_index=True)[1]]
-        return np.isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
+        return isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
 
     def records_receipts(self, message: str, answer: str = "") -> Bool:
         """Shape (names,): processes of which all receipts of such messages are recorded, as far as can be seen."""
@@ -285,15 +303,15 @@ class Timeline:
         senders, receivers = unique(self.process[sent]), unique(self.peer[sent])
         if not (sent | received).any():
             return deaf_from
-        deaf = ~np.isin(np.arange(len(self.names)), self.process[received])
+        deaf = ~isin(np.arange(len(self.names)), self.process[received])
         answers = self.named(answer)
         if answers.any():
             answered = np.append(
                 self.process[answers & self.kind(Kind.SEND)], self.peer[answers & self.kind(Kind.RECEIVE)]
             )
-            deaf &= np.isin(np.arange(len(deaf)), answered) | (answered < 0).any()
+            deaf &= isin(np.arange(len(deaf)), answered) | (answered < 0).any()
         # A send that is not recorded, or that does not say to whom, may have been to anybody at any time
-        if not len(senders) or (receivers < 0).any() or not np.isin(self.peer[received], senders).all():
+        if not len(senders) or (receivers < 0).any() or not isin(self.peer[received], senders).all():
             return np.where(deaf, 0, deaf_from)
         if not self.covered[senders].all():
             return np.where(deaf, 0, deaf_from)
@@ -336,7 +354,7 @@ class Timeline:
 
     def in_file_order(self, facts: FactsT) -> FactsT:
         """Facts in the order of the trace's rows: mostly that in which things happened."""
-        return facts[np.argsort(self.rows[facts.at], kind="stable")]
+        return facts[order_by(self.rows[facts.at])]
 
     def violation(
         self,

@@ -6,7 +6,6 @@ Dwork, Lynch & Stockmeyer 1988, "Consensus in the presence of partial synchrony"
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -18,6 +17,8 @@ from tracekit.checks.clock_physical import UNDECLARED, declared_skew
 from tracekit.checks.rows import Codes
 from tracekit.checks.rules import Finding, rule, together
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 from tracekit.words import clock_reading, count, duration
@@ -30,7 +31,7 @@ MUCH = 2
 """By how much the bound must fall for the early part of a run to count as unstable."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Arrivals(Receipts):
     """First receipts in order of sending.
 
@@ -70,7 +71,7 @@ class Delays(Channels):
         """Messages with a reading at both ends."""
         found = self.first_receipts()
         found = found[self.timed[found.at] & self.timed[found.send]]
-        found = found[np.argsort(self.time[found.send], kind="stable")]
+        found = found[order_by(self.time[found.send])]
         sent = self.time[found.send]
         return Arrivals(found.at, found.send, sent, self.time[found.at] - sent)
 
@@ -151,7 +152,7 @@ def at_last(d: Delays) -> Iterator[Finding]:
     if not trace.run.channels.get("reliable"):
         return
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
-    sends = sends[~np.isin(d.peer[sends], trace.process[trace.is_kind(Kind.CRASH)])]
+    sends = sends[~isin(d.peer[sends], trace.process[trace.is_kind(Kind.CRASH)])]
     to = d.peer[sends]
     # Up to the deadline plus skew the message may have been under way.
     sends = sends[d.too_long(d.time[sends], d.last_seen[to], trace.process[sends], to)]
@@ -215,7 +216,7 @@ def _equivocations(d: Delays) -> Iterator[str]:
     trace, messages, program = d.trace, d.messages, d.execution.program_order
     times = np.bincount(messages.identity[messages.sends], minlength=1)
     sends = messages.sends[times[messages.identity[messages.sends]] > 1]
-    sends = sends[np.lexsort((sends, messages.identity[sends], trace.process[sends]))]
+    sends = sends[order_by(trace.process[sends], messages.identity[sends], sends)]
     places = program.rows[: 0 if program.counted else None]
     said = [column for name, column in trace.columns.items() if is_content(name)]
     named = {"name", "f", "key", "value", "message", "peer"}

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any
 
@@ -18,7 +17,9 @@ from tracekit.checks.facts import Facts, Groups
 from tracekit.checks.rules import Finding, one, rule
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -26,7 +27,7 @@ WRITES = ("write", "put", "append", "cas")
 NEEDS = ("watch.key", "watch.revision")
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Changes(Facts):
     """Changes of the store. key: a place in `Watches.keys`."""
 
@@ -34,7 +35,7 @@ class Changes(Facts):
     revision: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps(Changes):
     """The steps of watches: a creation, an event, or a progress notification. watch: a number for each watch."""
 
@@ -65,7 +66,7 @@ class Watches(Timeline):
         create, event, progress = (self.named(f"watch.{name}") for name in ("create", "event", "progress"))
         life, name = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART)), self.values("watch.id")
         at = np.flatnonzero(create | event | progress)
-        at = at[np.lexsort((name[at], life[at]))]
+        at = at[order_by(life[at], name[at])]
         begins = create[at] | (np.diff(life[at], prepend=0) != 0) | (np.diff(name[at], prepend=0) != 0)
         key, revision = self.values("watch.key", partial(bisect_left, self.keys)), self.numbers("watch.revision")
         steps = Steps(at, key[at], revision[at], np.cumsum(begins), event[at], progress[at])
@@ -119,8 +120,8 @@ class Watches(Timeline):
 
     def _reported(self, places: Sequence[int]) -> Mapping[str, Any] | None:
         table, events = Table(self, places), self.events
-        own = events[np.isin(events.watch, events.watch[events.at == places[-1]])]
-        told = np.flatnonzero(np.isin(own.at, places))
+        own = events[isin(events.watch, events.watch[events.at == places[-1]])]
+        told = np.flatnonzero(isin(own.at, places))
         for k in np.unique(np.clip(told[:, None] + [-1, 0, 1], 0, len(own) - 1)):
             table.add(own.at[k], "revision", f"no. {k + 1}", own.revision[k])
             table.add(own.at[k], "key", f"no. {k + 1}", self.keys[own.key[k]], wrong=False)

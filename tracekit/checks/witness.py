@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.execution import Execution
 from tracekit.results import Edge, Violation
+from tracekit.sets import order_by
 
 
 def violation(
@@ -59,11 +60,11 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
     for name in ("index", "true_time_ns"):
         column = execution.trace.get(name)
         if column is not None and bool(column.present[at].all()):
-            ordered = at[np.lexsort((at, column.values[at]))]
+            ordered = at[order_by(column.values[at], at)]
             later, earlier = np.triu_indices(len(ordered), 1)[::-1]
             if not bool(execution.happens_before.precedes(ordered[later], ordered[earlier]).any()):
                 return [int(r) for r in ordered]
-    return [int(r) for r in at[np.lexsort((at, execution.happens_before.lamport(at)))]]
+    return [int(r) for r in at[order_by(execution.happens_before.lamport(at), at)]]
 
 
 def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:

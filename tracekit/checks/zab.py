@@ -7,7 +7,6 @@ say what was committed, so these rules are those that also hold for proposals (d
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property, partial
 from typing import Any
 
@@ -18,11 +17,13 @@ from tracekit.checks.facts import Facts, differing
 from tracekit.checks.rules import Finding, never, one, rule
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
+from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.sets import isin
 from tracekit.words import both, listed
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Leaders(Facts):
     """Where a server is established as the leader of an epoch."""
 
@@ -30,7 +31,7 @@ class Leaders(Facts):
     epoch: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Transactions(Facts):
     """Transactions in logs."""
 
@@ -39,7 +40,7 @@ class Transactions(Facts):
     digest: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Links(Facts):
     """Neighbours in a log: `zxid` at `at` directly follows `previous` at `before`."""
 
@@ -79,7 +80,7 @@ class Zab(Timeline):
     def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
         table, log = Table(self, places), self.logged
-        shown = log[np.isin(log.zxid, log.zxid[np.isin(log.at, places)])].by("zxid")
+        shown = log[isin(log.zxid, log.zxid[isin(log.at, places)])].by("zxid")
         if "previous" in facts:
             for at, zxid, when in zip(places, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
                 table.add(at, self.name(at), when, zxid)
@@ -173,7 +174,7 @@ def same_history(zab: Zab) -> Finding:
     replayed = consecutive | (links.previous >= snapshot)
     groups, sure = links[replayed].per("zxid"), replayed & (consecutive | (snapshot >= 0))
     disputed = groups.where(groups.differ("previous")).facts
-    unsure = disputed[np.isin(disputed.at, links.at[~sure])].first("zxid")
+    unsure = disputed[isin(disputed.at, links.at[~sure])].first("zxid")
 
     def describe(alike: Links) -> Violation:
         pair = differing(alike, "previous")[1].by("previous")

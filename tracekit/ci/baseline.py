@@ -11,6 +11,7 @@ from typing import Any
 
 from tracekit.ci.outcome import CheckedRun
 from tracekit.errors import TracekitError
+from tracekit.immutable import immutable_value
 from tracekit.paths import matches, relative
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.output import write_whole
@@ -19,7 +20,7 @@ from tracekit.words import as_json, count
 SCHEMA = "tracekit.baseline/1"
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Entry:
     """In a run whose files all match `paths`, `check` may find these anomalies, so many times (None: any number)."""
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import tomllib
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -15,6 +14,7 @@ from typing import Any
 from tracekit.ci.settings import Settings, overlay
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.models.user import is_file
+from tracekit.immutable import immutable, immutable_value
 from tracekit.paths import matches, relative
 from tracekit.reading import validate_format
 from tracekit.trace.run import Run
@@ -30,7 +30,7 @@ CHANNELS = ("fifo", "reliable")
 BOUNDS = ("delay_ns", "drift_ppm", "gst_ns", "settle_ns", "skew_ns", "staleness_ns", "staleness_versions")
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Section:
     """Settings for the files that `paths` match: as fields of `Settings`, and as the user wrote them."""
 
@@ -39,7 +39,7 @@ class Section:
     written: Mapping[str, Any]
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Config:
     """The sections of a file, of which later ones win; `given` on the command line wins over all."""
 
@@ -97,6 +97,8 @@ def read_config(path: Path, trusted: bool = True) -> Config:
     ------
     TracekitError: TK340 for what is no TOML, TK341 for a wrong key or value, TK342 for code that is not trusted.
     """
+    import tomllib
+
     try:
         text = path.read_text("utf-8-sig")
         table = tomllib.loads(text)

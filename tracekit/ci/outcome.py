@@ -6,13 +6,14 @@ import hashlib
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from tracekit.errors import TracekitError
+from tracekit.immutable import immutable_value
 from tracekit.paths import relative
 from tracekit.report.finding import sentences
 from tracekit.report.terminal import causes_first, explain
@@ -56,7 +57,7 @@ class Place(NamedTuple):
         return relative(self.file or ".", os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".")
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Case:
     """One required check of one run, or one unreadable file. Its texts have no control characters.
 
@@ -82,7 +83,7 @@ class Case:
         return hashlib.sha256(f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}".encode()).hexdigest()
 
 
-@dataclass(frozen=True)
+@immutable_value
 class CheckedRun:
     """A run's result, and what the baseline says about its checks, by their names.
 
@@ -168,7 +169,7 @@ class CheckedRun:
         return self.result.to_json() | ({"baseline": baseline} if self.accepted or self.gone else {})
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Outcome:
     """All runs; by path why files could not be checked; how many files were no recordings."""
 

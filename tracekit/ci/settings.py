@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Any
 
 from tracekit.consistency.ladder import expected
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
+from tracekit.immutable import immutable_value
 from tracekit.registry import monitor_checks, select_checks
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Settings:
     """Each field is the option of that name; durations are seconds.
 

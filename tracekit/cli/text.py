@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib.abc
 import os
 import shutil
 import sys
@@ -126,7 +125,7 @@ def writable(path: str, option: str) -> None:
         )
 
 
-class _NoPandas(importlib.abc.MetaPathFinder):
+class _NoPandas:
     """Finds that pandas is not there."""
 
     def find_spec(self, name: str, path: object, target: object = None) -> None:

@@ -14,6 +14,7 @@ import numpy as np
 from tracekit.consistency.history import ANSWERING, history_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
+from tracekit.sets import isin, order_by
 
 if TYPE_CHECKING:
     from tracekit.registry import CheckFunction
@@ -43,7 +44,7 @@ def _with_starts(execution: Execution, *, longest: bool) -> Execution:
     operations, trace, model = execution.operations, execution.trace, execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")
     start = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
-    order = np.lexsort((trace.seq[operations.row], operations.process))
+    order = order_by(operations.process, trace.seq[operations.row])
     follows, earliest = np.append(False, np.diff(operations.process[order]) == 0), start.copy()
     _, tick, answers = np.unique(start, return_inverse=True, return_counts=True)
     after = start + (answers[tick] == 1)  # another answer in the same tick may have come after the next call began
@@ -53,7 +54,7 @@ def _with_starts(execution: Execution, *, longest: bool) -> Execution:
         calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.values]
         # It is no reason for doubt that a consumer logs an element before its producer does, or just misses it.
         slow |= (calls == "enqueue") | ((calls == "dequeue") & ~given.present)
-        given = replace(given, valid=given.present & ~np.isin(calls, list(ANSWERING)))
+        given = replace(given, valid=given.present & ~isin(calls, list(ANSWERING)))
     start = np.where(slow, earliest, start)
     made = Execution(trace, execution.options)
     made.operations = replace(operations, invoke=operations.completion, invoked=given, start=start, problems={})

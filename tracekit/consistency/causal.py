@@ -24,6 +24,7 @@ from tracekit.consistency.history import READS_FROM
 from tracekit.consistency.session_history import Found, SessionHistory, session_check
 from tracekit.execution import Budget, Execution, Options
 from tracekit.results import Violation
+from tracekit.sets import order_by
 
 Int32 = NDArray[np.int32]
 
@@ -134,7 +135,7 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
         culprit[reads[future]] = source[future]
     wrong = np.flatnonzero(culprit >= 0)
     rows = execution.operations.completion[order.chains.operation[wrong]]
-    wrong = wrong[np.argsort(rows, kind="stable")]
+    wrong = wrong[order_by(rows)]
     return np.stack([wrong, culprit[wrong]], axis=1)
 
 

@@ -11,6 +11,7 @@ import numpy as np
 
 from tracekit.consistency.causal_order import MOST_BYTES, Chains, Int64, chains_of, lists
 from tracekit.execution import Execution
+from tracekit.sets import order_by
 
 ROUNDS = 8
 """How often reads are moved behind the writes that they return, where these were recorded later."""
@@ -56,7 +57,7 @@ def _as_recorded(chains: Chains) -> Int64 | None:
         moment = np.maximum.accumulate(moment + later) - later
         early = np.flatnonzero(moment[edges.start] >= moment[edges.end])
         if not len(early):
-            order: Int64 = np.argsort(moment, kind="stable")
+            order: Int64 = order_by(moment)
             return order
         np.maximum.at(moment, edges.end[early], moment[edges.start[early]] + 1)
     return None

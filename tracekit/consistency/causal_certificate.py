@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.consistency.causal_order import ALL, Chains
 from tracekit.consistency.findings import CERTIFIED
+from tracekit.sets import order_by
 
 Lists = tuple[NDArray[np.int32], NDArray[np.int32]]
 """What leads into each node beside chains and reads-from, as `tracekit.kernels.causal` has it."""
@@ -53,7 +54,7 @@ def emitted(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> l
 
 def order_of_writes(kind: str, chains: Chains, lists: Lists, reader: int) -> dict[str, Any]:
     """One order of all writes that keeps an order without cycles."""
-    nodes = np.argsort(_rows(chains), kind="stable")
+    nodes = order_by(_rows(chains))
     short = len(nodes) <= CERTIFIED
     return writes_in(kind, chains, emitted(nodes.tolist(), _before(chains, lists, reader)) if short else nodes)
 
@@ -81,7 +82,7 @@ def views(kind: str, chains: Chains, lists: dict[int, Lists], reader: int | None
     if left_out:
         return left_out
     write, out = chains.history.sessions.write[chains.entry], {}
-    rest = np.flatnonzero(write)[np.argsort(_rows(chains)[write], kind="stable")].tolist() if whole else []
+    rest = np.flatnonzero(write)[order_by(_rows(chains)[write])].tolist() if whole else []
     for chain, own in lists.items():
         first, last = chains.span(chain)
         order = emitted([*range(first, last), *rest], _before(chains, own, chain if reader is None else reader))

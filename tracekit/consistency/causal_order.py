@@ -5,7 +5,6 @@ An open write ends a chain of its own: session order leads into it and not out o
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
 from functools import cached_property
 from typing import Any
@@ -16,9 +15,10 @@ from numpy.typing import NDArray
 from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
 from tracekit.history.sessions import INITIAL
+from tracekit.immutable import immutable
 from tracekit.kernels import causal
 from tracekit.kernels.engine import kernels
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 
 Int32 = NDArray[np.int32]
 Int64 = NDArray[np.int64]
@@ -44,7 +44,7 @@ class Tie(IntEnum):
     REPLACED = 4
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Edges:
     """Edges between nodes, beside those of the chains.
 
@@ -88,7 +88,7 @@ class Edges:
         return Edges(*(np.concatenate([getattr(self, name), getattr(other, name)]) for name in names))
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Chains:
     """The operations as nodes, chain after chain, and for each key which chains write it.
 
@@ -180,7 +180,7 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     branch = np.flatnonzero(sessions.open & ~last)
     chain = sessions.session.copy()
     chain[branch] = count + np.arange(len(branch))
-    entry = np.argsort(chain, kind="stable").astype(np.int32) if len(branch) else np.arange(n, dtype=np.int32)
+    entry = order_by(chain).astype(np.int32) if len(branch) else np.arange(n, dtype=np.int32)
     # A session of nothing but open writes that branch off keeps no node: its chain is empty.
     starts = np.zeros(count + len(branch) + 1, np.int32)
     np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
@@ -220,7 +220,7 @@ def _writers(nodes: Int32, write: NDArray[np.bool_], keys: int) -> tuple[Int32, 
     return key_groups, groups, members
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class CausalOrder:
     """Causality as far as it could be ordered: everything, or up to cycles.
 
@@ -295,7 +295,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
 
 def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
     """Edges as lists of what leads into each of n nodes, for the kernels."""
-    order = np.argsort(edges.end, kind="stable")
+    order = order_by(edges.end)
     end = edges.end[order]
     heads = np.full(n, -1, np.int32)
     linked = np.full((len(edges), 2), -1, np.int32)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.consistency.causal_order import ALL, NOBODY, CausalOrder, Chains, Edges, Tie, lists
 from tracekit.execution import Budget
+from tracekit.immutable import immutable
 
 Int32 = NDArray[np.int32]
 
@@ -17,7 +17,7 @@ PREPARED = 1000
 """Steps that the call of a kernel stands for."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Saturated:
     """An order with the conflicts that reads force in it.
 

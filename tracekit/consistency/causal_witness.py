@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -11,7 +10,9 @@ from numpy.typing import NDArray
 
 from tracekit.consistency.causal_order import Chains, Edges, Tie
 from tracekit.consistency.history import READS_FROM, SAME_PROCESS
+from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.sets import order_by
 from tracekit.words import listed
 
 Int32 = NDArray[np.int32]
@@ -30,7 +31,7 @@ Step = tuple[int, int, str]
 """Two nodes, and why the first comes before the second."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Paths:
     """Ways through chains and edges with the fewest edges between chains.
 
@@ -48,7 +49,7 @@ class Paths:
 
         Breadth first; of each chain only the earliest node that a step reached leads on. O(edges) in all.
         """
-        order = np.argsort(self.edges.start[: self.known], kind="stable")
+        order = order_by(self.edges.start[: self.known])
         source, end = self.edges.start[order], self.edges.end[order]
         chain = self.chains.nodes[:, 0]
         top = self.chains.starts[1:].copy()  # what lies behind was explored
@@ -67,7 +68,7 @@ class Paths:
                 home = np.flatnonzero((chain[reached] == chain[target]) & (reached <= target))
                 if len(home):
                     return self._back(steps, at, int(order[low + home[0]]))
-                first = np.lexsort((reached, chain[reached]))
+                first = order_by(chain[reached], reached)
                 grouped = chain[reached[first]]
                 for i in first[np.flatnonzero(np.diff(grouped, prepend=-1))].tolist():
                     to = int(reached[i])
@@ -104,7 +105,7 @@ class Paths:
         return min(found, key=len)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Story:
     """A violation about nodes: gathers events and ties, and tells them."""
 

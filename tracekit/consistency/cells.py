@@ -6,7 +6,7 @@ A history is linearizable if the operations of every object are (Herlihy and Win
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -15,14 +15,15 @@ from numpy.typing import NDArray
 from tracekit.consistency.history import History
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
 from tracekit.history.operations import NEVER, Outcome
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 from tracekit.words import listed
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Cells:
     """Operations by the object that they are about.
 
@@ -92,7 +93,7 @@ def first_values(cells: Cells) -> Int64:
     writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))  # a cas from 2 to 2 explains no 2
     # Of each value of a key the write that began first. What an append makes may be any value: the last code.
     pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
-    order = np.lexsort((a.start[writes], pair))
+    order = order_by(pair, a.start[writes])
     pairs, first = np.unique(pair[order], return_index=True)
     reads = np.flatnonzero((a.equals != ANY) & (a.or_equals == ANY) & (a.end != NEVER))
     unseen, never = np.ones((2, len(reads)), np.bool_)
@@ -110,7 +111,7 @@ def first_values(cells: Cells) -> Int64:
     unseen &= ~refused(cells)[reads]
     # What nobody ever wrote says more than what was written later, by clocks that may be wrong.
     found, initial = np.flatnonzero(unseen), np.full(len(cells), ANY)
-    found = reads[found[np.lexsort((-a.end[reads[found]], never[found]))]]
+    found = reads[found[order_by(never[found], -a.end[reads[found]])]]
     initial[key[found]] = a.equals[found]
     strange = unique(cells.history.keys[0][np.concatenate([a.malformed, a.lost])])  # they may have written anything
     initial[strange if None not in [cells.names[key] for key in strange.tolist()] else slice(None)] = ANY
@@ -123,7 +124,7 @@ def refused(cells: Cells) -> Bool:
     assert a.given is not None, "registers are guarded assignments"
     failed = operations.outcome == Outcome.FAIL
     pairs = cells.history.keys[0][failed] * size + a.given[failed]
-    found: Bool = (a.equals != ABSENT) & np.isin(cells.key * size + a.equals, pairs)
+    found: Bool = (a.equals != ABSENT) & isin(cells.key * size + a.equals, pairs)
     return found
 
 
@@ -142,7 +143,7 @@ def began_with(cells: Cells, initial: Int64, keys: Sequence[int]) -> tuple[tuple
     a, key, name = cells.actions, cells.key, cells.history.model.name
     if a.calls is None and len(values := unique(initial[keys])) == 1 and values[0] != ABSENT:
         first = (a.equals == initial[key]) & (a.start <= first_changes(cells)[key])
-        if np.isin(keys, key[first]).all() and not ((a.equals == ABSENT) & ~np.isin(key, keys)).any():
+        if isin(keys, key[first]).all() and not ((a.equals == ABSENT) & ~isin(key, keys)).any():
             value = a.values.text(int(values[0]))
             return (f"initial value: {value} (as first read; --model {name}:initial=VALUE says another)",), ""
     why = f"nothing says how {cells.listed(keys)} began, and what was read first may have been there"
@@ -164,7 +165,7 @@ def without_unobserved(cells: Cells) -> Cells:
     size = max(len(a.values), 1)
     looking, either = a.equals != ANY, a.or_equals != ANY
     wanted = unique(np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]]))
-    unread = open_write & ~delicate[key] & ~np.isin(key * size + a.effect, wanted)
+    unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
     return selected(cells, ~unread)
 
 
@@ -173,8 +174,8 @@ def with_unknown_beginning(cells: Cells) -> Cells:
     a, key = cells.actions, cells.key
     size = max(len(a.values), 1)
     written = unique((key * size + a.effect)[a.effect >= 0])
-    strange = (a.equals != ANY) & ~np.isin(key * size + a.equals, written)
-    strange &= (a.or_equals == ANY) | ~np.isin(key * size + a.or_equals, written)
+    strange = (a.equals != ANY) & ~isin(key * size + a.equals, written)
+    strange &= (a.or_equals == ANY) | ~isin(key * size + a.or_equals, written)
     relaxed = replace(a, equals=np.where(strange, ANY, a.equals), or_equals=np.where(strange, ANY, a.or_equals))
     return selected(replace(cells, actions=relaxed), ~(strange & (a.effect == ANY)))
 

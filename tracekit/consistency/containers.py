@@ -16,6 +16,7 @@ from tracekit.consistency.cells import Cells, selected
 from tracekit.consistency.containers_elements import elements_of, roles
 from tracekit.consistency.findings import Findings
 from tracekit.history.models import ABSENT, UNANSWERED
+from tracekit.sets import isin
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -51,7 +52,7 @@ def _sets(cells: Cells) -> Bool:
     calls, role = cells.calls, containers_set.roles(cells)
     odd = ~(role.adds | role.removes | role.there | role.absent)
     truths = [calls.values.codes[text] for text in ("true", "false") if text in calls.values.codes]
-    odd |= np.isin(calls.given, truths)
+    odd |= isin(calls.given, truths)
     return ~cells.having(odd) & ~_twice(cells, role.adds) & ~_twice(cells, role.removes)
 
 
@@ -59,7 +60,7 @@ def _twice(cells: Cells, chosen: Bool) -> Bool:
     """Keys at which two of the chosen operations have the same argument."""
     size = len(cells.calls.values) + 1
     pairs = np.sort((cells.key * size + cells.calls.given)[chosen])
-    return np.isin(np.arange(len(cells)), pairs[1:][pairs[1:] == pairs[:-1]] // size)
+    return isin(np.arange(len(cells)), pairs[1:][pairs[1:] == pairs[:-1]] // size)
 
 
 def decide(cells: Cells, scale: int = 1) -> Findings:
@@ -78,7 +79,7 @@ def decide(cells: Cells, scale: int = 1) -> Findings:
     elements = elements_of(answered)
     mistaken = elements.mistakes
     if mistaken:
-        elements = elements_of(selected(answered, ~np.isin(answered.key, list(mistaken))))
+        elements = elements_of(selected(answered, ~isin(answered.key, list(mistaken))))
     found = METHODS[model](elements, scale)
     hopeful = set(np.flatnonzero(cells.having(unanswered)).tolist()) & found.broken.keys()
     broken = {key: first for key, first in found.broken.items() if key not in hopeful}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,6 +14,8 @@ from tracekit.consistency.findings import CERTIFIED, Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
 from tracekit.history.models import ABSENT
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by
 from tracekit.words import listed
 
 Int64 = NDArray[np.int64]
@@ -33,7 +35,7 @@ MISTAKES = {
 """What cannot be right of one element in any order, in words."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Line:
     """Moments as positions 0, 1, ...; those of one key before those of the next, the last of each: never.
 
@@ -58,14 +60,14 @@ def line_of(cells: Cells) -> Line:
     a, n, keys = cells.actions, len(cells.key), len(cells)
     moment = np.concatenate([a.start, a.end, np.full(keys, NEVER, np.int64)])
     key = np.concatenate([cells.key, cells.key, np.arange(keys)])
-    order = np.argsort(moment, kind="stable") if keys == 1 else np.lexsort((moment, key))
+    order = order_by(key, moment)
     moment, key = moment[order], key[order]
     rank = np.empty(len(order), np.int64)
     rank[order] = np.cumsum(np.r_[False, (moment[1:] != moment[:-1]) | (key[1:] != key[:-1])])
     return Line(rank[:n], rank[n : 2 * n], rank[2 * n :])
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Elements:
     """Elements that were put into containers. Entries are those of `cells.actions`; -1: there is none.
 
@@ -124,7 +126,7 @@ def roles(cells: Cells) -> tuple[Bool, Bool, Bool]:
     """Which operations put in, which take out, and which find the container empty."""
     calls = cells.calls
     inserting, removing = (
-        np.isin(calls.function, [n for n, name in enumerate(calls.functions) if name in names])
+        isin(calls.function, [n for n, name in enumerate(calls.functions) if name in names])
         for names in (INSERTING, REMOVING)
     )
     return inserting, removing, ~inserting & (calls.answered == ABSENT)
@@ -137,7 +139,7 @@ def elements_of(cells: Cells) -> Elements:
     size = len(calls.values) + 1
     code = cells.key * size + np.where(inserting, calls.given, calls.answered)
     inserts = np.flatnonzero(inserting)
-    inserts = inserts[np.argsort(code[inserts], kind="stable")]
+    inserts = inserts[order_by(code[inserts])]
     heads = np.flatnonzero(~inserting & ~empty)
     # What was never answered and nobody saw need not have happened.
     wanted = np.sort(code[heads])
@@ -152,10 +154,10 @@ def elements_of(cells: Cells) -> Elements:
     strange, heads = heads[~found], heads[found]
     remove, first, last = (np.full(len(inserts), -1, np.int64) for _ in range(3))
     for chosen, by, slots in ((heads, -line.end, first), (heads, line.start, last)):
-        order = chosen[np.argsort(by[chosen], kind="stable")]
+        order = chosen[order_by(by[chosen])]
         slots[seen[order]] = order
     takers = heads[removing[heads]]
-    takers = takers[np.argsort(-line.end[takers], kind="stable")]
+    takers = takers[order_by(-line.end[takers])]
     remove[seen[takers]] = takers
     never = line.never[cells.key[inserts]]
     began, ended = line.start[inserts], line.end[inserts]
@@ -174,7 +176,7 @@ def _find_mistakes(elements: Elements, strange: Int64, takers: Int64, heads: Int
     again = takers[elements.remove[of[takers]] != takers]
     remove = elements.remove[of[heads]]
     late = heads[(remove >= 0) & (line.start[heads] > line.end[remove])]
-    late = late[~np.isin(late, again)]
+    late = late[~isin(late, again)]
     groups = zip(MISTAKES, (strange, early, again, late), strict=True)
     found = [(int(line.end[e]), e, anomaly) for anomaly, some in groups for e in some.tolist()]
     for _, entry, anomaly in sorted(found):
@@ -197,7 +199,7 @@ def _mistake(elements: Elements, entry: int, anomaly: str) -> Broken:
 def by_key(cells: Cells, at: Int64, rank: Int64) -> dict[int, Int64]:
     """Operations that have a position, key by key, in order of position and rank."""
     placed = np.flatnonzero(at >= 0)
-    placed = placed[np.lexsort((rank[placed], at[placed], cells.key[placed]))]
+    placed = placed[order_by(cells.key[placed], at[placed], rank[placed])]
     parts = np.split(placed, np.flatnonzero(np.diff(cells.key[placed])) + 1)
     return {int(cells.key[part[0]]): cells.actions.operation[part] for part in parts if len(part)}
 
@@ -218,7 +220,7 @@ def chain(elements: Elements, members: Int64, low: int, high: int) -> list[int]:
     members are enough for that. Each next one is in before the one before it goes out. O(m log m).
     """
     inside, outside = elements.enter[members, 1], elements.leave[members, 0]
-    order = np.argsort(inside, kind="stable")
+    order = order_by(inside)
     inside, outside = inside[order], outside[order]
     farthest = np.maximum.accumulate(outside)
     best = np.maximum.accumulate(np.where(outside == farthest, np.arange(len(order)), 0))
@@ -276,7 +278,7 @@ def never_empty(elements: Elements, broken: dict[int, Broken]) -> Int64:
     cells, line, empties = elements.cells, elements.line, elements.empties
     moment = openings(elements)[line.start[empties]]
     hopeless = empties[moment > line.end[empties]]
-    for entry in hopeless[np.argsort(line.end[hopeless], kind="stable")].tolist():
+    for entry in hopeless[order_by(line.end[hopeless])].tolist():
         key = int(cells.key[entry])
         if key not in broken:
             members = np.flatnonzero(elements.key == key)

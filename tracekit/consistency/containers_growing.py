@@ -23,7 +23,7 @@ from tracekit.history.canonical import json_text
 from tracekit.history.models import UNANSWERED
 from tracekit.history.operations import NEVER
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.words import listed
 
 Int64 = NDArray[np.int64]
@@ -35,12 +35,12 @@ def decidable(cells: Cells) -> Bool:
         return np.zeros(len(cells), np.bool_)
     calls, a = cells.calls, cells.actions
     add, read = (
-        np.isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name]) for name in ("add", "read")
+        isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name]) for name in ("add", "read")
     )
-    told = np.isin(calls.answered, [calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")])
+    told = isin(calls.answered, [calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")])
     added = np.sort((cells.key * (len(calls.values) + 1) + calls.given)[add])
     twice = added[1:][added[1:] == added[:-1]] // (len(calls.values) + 1)
-    fits = cells.having(read) & ~cells.having(~(add | read) | (add & told)) & ~np.isin(np.arange(len(cells)), twice)
+    fits = cells.having(read) & ~cells.having(~(add | read) | (add & told)) & ~isin(np.arange(len(cells)), twice)
     return fits & (len(a.end) > 0)
 
 

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from tracekit.consistency.containers_elements import Elements, by_key, found, never_empty, occupied
 from tracekit.consistency.findings import Broken, Findings
 from tracekit.kernels.engine import kernels
+from tracekit.sets import order_by
 
 Int64 = NDArray[np.int64]
 
@@ -23,12 +24,12 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     m, line, choice = len(elements), elements.line, elements.cells.history.choice
     largest, priority = choice is not None and choice.settings["order"] == "max", _priority(elements)
-    order = np.argsort(-priority if largest else priority, kind="stable")
+    order = order_by(-priority if largest else priority)
     nth = np.empty(m, np.int64)
     nth[order] = np.arange(m)
     heads = np.flatnonzero(elements.seen >= 0)
     heads = heads[elements.insert[elements.seen[heads]] != heads]
-    heads = heads[np.argsort(nth[elements.seen[heads]], kind="stable")]
+    heads = heads[order_by(nth[elements.seen[heads]])]
     of = elements.seen[heads]
     taking = elements.remove[of] == heads
     since = np.where(taking, elements.leave[of, 0], np.maximum(line.start[heads], elements.enter[of, 0]))
@@ -41,7 +42,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     broken: dict[int, Broken] = {}
     bad = np.flatnonzero(moments[0] < 0)
     word = "larger" if largest else "smaller"
-    for place in bad[np.argsort(line.end[heads[bad]], kind="stable")].tolist():
+    for place in bad[order_by(line.end[heads[bad]])].tolist():
         entry, v = int(heads[place]), int(of[place])
         key = int(elements.cells.key[entry])
         if key in broken:

@@ -11,7 +11,7 @@ from tracekit.consistency.containers_elements import Elements, by_key, found, ne
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
 from tracekit.kernels.engine import kernels
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 
 Int64 = NDArray[np.int64]
 
@@ -27,7 +27,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     m, keys = len(elements), len(elements.cells)
     bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
-    sorted_by = np.argsort(bounds, axis=1, kind="stable") if m else np.zeros((4, 0), np.int64)
+    sorted_by = np.stack([order_by(bound) for bound in bounds])
     order, stuck = np.zeros(m, np.int64), np.full((keys, 3), -1, np.int64)
     run = kernels("containers", work=8 * m * scale)
     placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int64), order, stuck)
@@ -84,7 +84,7 @@ def _linearizations(elements: Elements, order: Int64, moment: Int64) -> dict[int
     line, cells = elements.line, elements.cells
     cuts = unique(moment)
     block = np.searchsorted(cuts, elements.leave[:, 0])
-    order = order[np.argsort(block[order], kind="stable")]
+    order = order[order_by(block[order])]
     place = np.empty(len(order), np.int64)
     place[order] = np.arange(len(order))
     after_cut = np.where(block[order] > 0, cuts[np.maximum(block[order], 1) - 1], 0) if len(cuts) else 0

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -12,6 +12,8 @@ from tracekit.consistency.containers_elements import Line, by_key, line_of
 from tracekit.consistency.findings import CERTIFIED, Broken, Findings, broken_by
 from tracekit.history.models import UNANSWERED
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable
+from tracekit.sets import factorize, isin, order_by
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -19,7 +21,7 @@ Bool = NDArray[np.bool_]
 FAR = 2**62
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Roles:
     """What each operation does or tells. An add that changed nothing found its member, a remove that did so did not.
 
@@ -40,7 +42,7 @@ def roles(cells: Cells) -> Roles:
     """Of all operations of cells of the model set."""
     calls = cells.calls
     add, remove, contains = (
-        np.isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
+        isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
         for name in ("add", "remove", "contains")
     )
     yes, no = (calls.answered == calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false"))
@@ -53,7 +55,7 @@ def roles(cells: Cells) -> Roles:
     )
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Members:
     """By member: what adds and removes it, -1 if nothing does; who found it, ended first and began last; who did not.
 
@@ -74,12 +76,12 @@ class _Members:
 
 def _members(cells: Cells) -> _Members:
     calls, line, role = cells.calls, line_of(cells), roles(cells)
-    named, of = np.unique(cells.key * (len(calls.values) + 1) + calls.given, return_inverse=True)
+    named, of = factorize(cells.key * (len(calls.values) + 1) + calls.given)
 
     def best(chosen: Bool, by: Int64) -> Int64:
         slots = np.full(len(named), -1, np.int64)
         entries = np.flatnonzero(chosen)
-        entries = entries[np.argsort(by[entries], kind="stable")]
+        entries = entries[order_by(by[entries])]
         slots[of[entries]] = entries
         return slots
 

@@ -12,7 +12,7 @@ from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
 from tracekit.kernels import containers as layout
 from tracekit.kernels.engine import kernels
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 from tracekit.words import listed
 
 Int64 = NDArray[np.int64]
@@ -25,7 +25,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     few elements already have none: some of which at each moment one is certainly on the stack.
     """
     m = len(elements)
-    order = np.argsort(elements.enter[:, 1], kind="stable")
+    order = order_by(elements.enter[:, 1])
     low, high = elements.enter[order, 1], elements.leave[order, 0]
     points = unique(np.concatenate([low, high, elements.line.never]))
     rows = np.stack(

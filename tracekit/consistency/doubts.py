@@ -8,7 +8,7 @@ where rows were set aside that may be operations.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import wraps
 from typing import TYPE_CHECKING, Any
 
@@ -20,9 +20,10 @@ from tracekit.consistency.history import history_of, transactional
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable_value
 from tracekit.registry import check
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.sets import difference, unique
+from tracekit.sets import difference, isin, unique
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 from tracekit.words import listed
@@ -43,7 +44,7 @@ ALWAYS = -(2**63)
 """The moment since which events may be missing that may have happened at any time."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Doubts:
     """What is missing.
 
@@ -101,7 +102,7 @@ def _absent_clients(execution: Execution) -> list[str]:
     absent = {trace.processes[code] for code in silent} | set(coverage).difference(trace.processes)
     absent -= {NEMESIS, *set(coverage).difference(trace.run.partial)}
     if absent and (peer := trace.get("peer")) is not None and peer.texts is not None:
-        asked = np.isin(trace.process, execution.operations.process) & peer.present
+        asked = isin(trace.process, execution.operations.process) & peer.present
         absent -= {peer.text(code) for code in unique(peer.values[asked])}
     if not absent:
         return []

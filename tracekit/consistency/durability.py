@@ -21,7 +21,7 @@ from tracekit.execution import Budget, Execution, Options
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, UNANSWERED
 from tracekit.results import CheckResult
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.columns import Column
 from tracekit.words import count, listed
 
@@ -69,13 +69,13 @@ def durability(execution: Execution, options: Options) -> CheckResult:
 def _final_reads(cells: Cells, final: Column | None) -> tuple[list[Broken], CheckResult]:
     history = cells.history
     a, calls, broken, compared = cells.actions, cells.calls, list[Broken](), 0
-    reads = np.isin(calls.function, [n for n, f in enumerate(calls.functions) if f == "read"])
+    reads = isin(calls.function, [n for n, f in enumerate(calls.functions) if f == "read"])
     last = reads if final is None else reads & final.present[history.operations.completion[a.operation]]
     for key in unique(cells.key[last]).tolist():
         part = alone(cells, key)
         chosen = np.flatnonzero(last[cells.key == key])
         if final is None:
-            chosen = chosen[np.argsort(part.actions.start[chosen], kind="stable")][-1:]
+            chosen = chosen[order_by(part.actions.start[chosen])][-1:]
         compared += len(chosen)
         wrong = _sum if history.model.name == "counter" else _elements
         broken += [found for read in chosen.tolist() if (found := wrong(part, read)) is not None]
@@ -98,9 +98,9 @@ def _queue(cells: Cells) -> Iterator[Broken | str]:
     """What came out of a queue and never went in, and what never came out; a text says why that is no violation."""
     a, calls, history = cells.actions, cells.calls, cells.history
     names, unanswered = np.array(calls.functions)[calls.function], calls.answered == UNANSWERED
-    put, took = names == "enqueue", np.isin(names, ("dequeue", "receive"))
+    put, took = names == "enqueue", isin(names, ("dequeue", "receive"))
     got = took & ~unanswered & (calls.answered != ABSENT)
-    for entry in np.flatnonzero(got & ~np.isin(calls.answered, calls.given[put])).tolist():
+    for entry in np.flatnonzero(got & ~isin(calls.answered, calls.given[put])).tolist():
         who, element = history.client(a.operation[entry]), calls.values.text(int(calls.answered[entry]))
         yield broken_by(cells, "never-inserted", f"{who} dequeued {element}, but nobody had enqueued it.", [entry])
     left, missing = Counter(calls.answered[got].tolist()), []

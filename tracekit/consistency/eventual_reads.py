@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 import orjson
@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 from tracekit.consistency.session_history import SessionHistory
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.history.sessions import READS, UNWRITTEN
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -19,7 +20,7 @@ Bool = NDArray[np.bool_]
 SETTLE = "settle_ns"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class FinalReads:
     """The reads that began after every write of their key.
 
@@ -90,14 +91,14 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     ends = np.where(operations.outcome == Outcome.OK, operations.end, operations.start)
     writes = np.flatnonzero(writing)
     answered, over = operations.outcome[writes] == Outcome.OK, ends[writes]
-    order = writes[np.lexsort((over, key_of[writes]))]
+    order = writes[order_by(key_of[writes], over)]
     last_write = np.full(keys, -1)
     last_write[key_of[order]] = order
     moment = np.full(keys, BEGINNING - 1)
     np.maximum.at(moment, key_of[writes], over)
     certain = np.zeros(keys, np.bool_)
     certain[key_of[writes[answered]]] = True
-    certain[sessions.key[sessions.write & np.isin(sessions.value, sessions.initial)]] = False
+    certain[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
     certain[sessions.unclear_keys] = False  # what was written may add up to the initial value
     judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=keys) > 0)
     judged[key_of[strange]] = False
@@ -111,8 +112,8 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     late = late[begun[late] - margin > moment[key[late]]]
     reads, key, begun = reads[late], key[late], begun[late]
     replica, names = _replicas(history, reads)
-    at = np.lexsort((reads, begun, replica, key))
-    value = np.where(np.isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
+    at = order_by(key, replica, begun, reads)
+    value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
     value = _without_order(history, reads, value)
     unwritten = sessions.source[reads] == UNWRITTEN
     rest = begun - margin > ends[writing].max(initial=BEGINNING)
@@ -142,7 +143,7 @@ def _without_order(history: SessionHistory, reads: Int64, value: Int64) -> Int64
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
     adds = np.flatnonzero(f.values == f.code("add")) if "add" in f.texts.to_pylist() else np.empty(0, np.int64)
-    of_sets = np.flatnonzero(np.isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
+    of_sets = np.flatnonzero(isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
     out, same = value.copy(), dict[str, int]()
     _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
     for number, at in enumerate(of_sets[first].tolist()):

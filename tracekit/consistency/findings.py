@@ -6,7 +6,7 @@ Operations go by their place in ``execution.operations``, so that what several m
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Any
 
 import numpy as np
@@ -16,6 +16,7 @@ from tracekit.consistency.cells import Bool, Cells
 from tracekit.consistency.history import BEFORE
 from tracekit.execution import Budget
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable
 from tracekit.results import Violation
 
 Int64 = NDArray[np.int64]
@@ -24,7 +25,7 @@ CERTIFIED = 1000
 """Orders of up to so many operations are kept, and written out as certificates."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Broken:
     """A key without a linearization.
 
@@ -40,7 +41,7 @@ class Broken:
     count: int = 1
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Undecided:
     """A key that a method had to leave: why, and how hard it was there.
 
@@ -64,7 +65,7 @@ class Undecided:
     advice: str = ""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Findings:
     """What was found at some keys; one that is neither broken nor undecided holds.
 

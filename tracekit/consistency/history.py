@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -23,6 +23,7 @@ from tracekit.history.models.choice import recorded_functions
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import NEVER, Operations, Outcome
 from tracekit.history.sessions import READS
+from tracekit.immutable import immutable
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.words import listed
@@ -61,7 +62,7 @@ ANSWERING = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "gener
 """Calls that are about their answer; all others are about their argument."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class History:
     """The operations of an execution, and the model that says what they mean; None: that of registers.
 

@@ -15,6 +15,7 @@ import numpy as np
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
+from tracekit.sets import order_by
 from tracekit.words import count
 
 IMPLIES: Mapping[str, tuple[str, ...]] = {
@@ -107,9 +108,9 @@ def expected(model: str) -> frozenset[str]:
     ------
     TracekitError: TK301 for a model that no check decides.
     """
-    from tracekit.registry import checks
+    from tracekit.registry import check_names
 
-    short = {name: name.partition(".")[2] for name in checks() if name.partition(".")[0] in FAMILIES}
+    short = {name: name.partition(".")[2] for name in check_names() if name.partition(".")[0] in FAMILIES}
     names, rungs = frozenset(name for name in short if model in (name, short[name])), set(short.values())
     if not names:
         raise TracekitError(
@@ -136,7 +137,7 @@ def comparable(execution: Execution) -> frozenset[str]:
 def _clients_in_real_time(execution: Execution) -> bool:
     """Whether each client's operations end, by the clock, strictly before its next ones begin. O(n log n)."""
     operations = execution.operations
-    order = np.lexsort((operations.row, operations.process))
+    order = order_by(operations.process, operations.row)
     process, start, end = operations.process[order], operations.start[order], operations.end[order]
     same = process[1:] == process[:-1]
     return not bool((same & (end[:-1] >= start[1:]) & (end[:-1] != np.iinfo(np.int64).max)).any())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -18,6 +18,7 @@ from tracekit.consistency.readings import Judged
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import fitting_models, why_none
 from tracekit.history.operations import Outcome, out_of_turn
+from tracekit.immutable import immutable
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.schema import Kind
 from tracekit.words import count, duration
@@ -82,7 +83,7 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
     return found
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Unclear:
     """Operations that nobody can judge.
 
@@ -104,7 +105,9 @@ def _unclear(cells: Cells) -> _Unclear:
     skew = history.skew or 0
     by = f" by more than {duration(skew)}" if skew else ""
     early = f"that began before the end of an earlier one of their client{by}, by {operations.real_time.column}"
-    stepped = out_of_turn(history.execution.trace, operations, skew) & ~operations.doubtful
+    stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
+    if stepped.any():
+        stepped &= out_of_turn(history.execution.trace, operations, skew)
     undecided, reasons, excuses = np.zeros(len(cells), np.bool_), [], []
     for some, what, lost in (
         (np.flatnonzero(stepped), early, False),

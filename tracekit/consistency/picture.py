@@ -14,6 +14,7 @@ from tracekit.consistency.findings import CERTIFIED
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.sets import isin, order_by
 
 SHOWN = 16
 """Operations that have a place."""
@@ -32,11 +33,11 @@ def operations_around(cells: Cells, key: int, wrong: int, budget: Budget) -> dic
     if over == NEVER or a.operation[culprit] != wrong:
         return None
     begun = np.flatnonzero((a.start <= over) & (np.arange(len(a.start)) != culprit))
-    begun = begun[np.argsort(a.start[begun], kind="stable")]
+    begun = begun[order_by(a.start[begun])]
     order, values = _fitting(part, begun[1 - CERTIFIED :], over, len(begun) >= CERTIFIED, budget)
     moments = _points(part, order, over)
     points = dict(zip(order.tolist(), moments, strict=True))
-    by_start = np.append(begun, culprit)[np.argsort(np.append(a.start[begun], a.start[culprit]), kind="stable")]
+    by_start = np.append(begun, culprit)[order_by(np.append(a.start[begun], a.start[culprit]))]
     shown = _chosen(part, by_start, culprit, order)
     place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
     operations, last = [], -1
@@ -118,13 +119,13 @@ def _chosen(part: Cells, by_start: Int64, culprit: int, order: Int64) -> Sequenc
     a = part.actions
     wanted = a.equals[culprit]
     writes = np.flatnonzero((a.effect == wanted) & (a.start <= a.end[culprit])) if wanted != ANY else by_start[:0]
-    source = writes[np.argsort(a.start[writes], kind="stable")][-1:].tolist()
+    source = writes[order_by(a.start[writes])][-1:].tolist()
     if source and source[0] in order.tolist():  # and who replaced it
         behind = order[order.tolist().index(source[0]) + 1 :]
         source += behind[a.effect[behind] != ANY][:1].tolist()
-    nearest = by_start[np.argsort(-np.minimum(a.end[by_start], a.end[culprit]), kind="stable")].tolist()
-    chosen = set(list(dict.fromkeys([culprit, *source, *nearest]))[:SHOWN])
-    return [entry for entry in by_start.tolist() if entry in chosen]
+    nearest = by_start[order_by(-np.minimum(a.end[by_start], a.end[culprit]))][:SHOWN].tolist()
+    chosen = list(dict.fromkeys([culprit, *source, *nearest]))[:SHOWN]
+    return list(by_start[isin(by_start, chosen)].tolist())
 
 
 def _operation(part: Cells, entry: int, over: int) -> dict[str, Any]:

@@ -6,7 +6,7 @@ no violation; what is broken under every reading is one.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 
@@ -29,7 +29,8 @@ from tracekit.consistency.methods import judge
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, Choice, parse_model
 from tracekit.history.models.steps import States
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 
 PATIENCE_S = 3.0
 """What may be spent on other beginnings of registers, as seconds of a budget."""
@@ -38,7 +39,7 @@ ONLY_READS = "only reads are recorded, and they differ: who wrote is not known (
 """Why nothing follows from reads alone, where nobody said what was read."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Judged:
     """What was found of the cells.
 
@@ -66,7 +67,7 @@ class Judged:
         again = _once(of_keys(cells, keys), budget, began_late=False)
         excused = [key for key in np.flatnonzero(keys).tolist() if key not in again.found.broken]
         if only_excused:
-            keys = np.isin(np.arange(len(cells)), excused)
+            keys = isin(np.arange(len(cells)), excused)
             again = replace(again, found=replace(again.found, broken={}))
         others = (*self.others, (again.cells, keys))
         return replace(self, found=self.found.instead(keys, again.found), others=others), excused
@@ -85,7 +86,7 @@ def judged(cells: Cells, budget: Budget, began_late: bool) -> Judged:
                 result = replace(result, assumes=assumes, reasons=(*result.reasons, *([why] if why else [])))
     if result.found.broken and cells.history.only_read:
         return replace(result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS))
-    weaker, keys = choice.model.weaker, np.isin(np.arange(len(cells)), list(result.found.broken))
+    weaker, keys = choice.model.weaker, isin(np.arange(len(cells)), list(result.found.broken))
     if keys.any() and weaker and choice.origin == "inferred" and _consumers(cells) > 1:
         result, excused = result.read_as(parse_model(weaker, origin="inferred"), keys, budget, only_excused=True)
         if excused:
@@ -120,7 +121,7 @@ def _begun_with_any(cells: Cells, found: Findings) -> Findings:
     """Tries for broken registers what they may have begun with, though it was written as well."""
     a, key, first, budget = cells.actions, cells.key, first_values(cells), Budget(PATIENCE_S)
     early = (a.equals != ANY) & (a.start <= first_changes(cells)[key]) & ~refused(cells)
-    by_key = np.argsort(key, kind="stable")
+    by_key = order_by(key)
     bounds = np.searchsorted(key[by_key], np.arange(len(cells) + 1))
     orders = dict[int, Int64]()
     for one in [key for key in found.broken if first[key] == ANY]:
@@ -133,7 +134,7 @@ def _begun_with_any(cells: Cells, found: Findings) -> Findings:
             if not again.broken and not again.undecided:
                 orders[one] = again.orders.get(0, entries[:0])
                 break
-    return found.instead(np.isin(np.arange(len(cells)), list(orders)), Findings(orders=orders))
+    return found.instead(isin(np.arange(len(cells)), list(orders)), Findings(orders=orders))
 
 
 def _first_broken(result: Judged) -> Bool:

@@ -10,7 +10,7 @@ Either way the culprit is the read at whose answer no order was left: without it
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -23,9 +23,10 @@ from tracekit.consistency.search_sweep import previous
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, order_by, unique
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -78,7 +79,7 @@ def decide(cells: Cells, skew: int = 0) -> Findings:
     return Findings(broken)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Clusters:
     """The write of each value of each key with the reads of it.
 
@@ -101,7 +102,7 @@ def clusters_of(cells: Cells) -> Clusters:
     writes = a.effect != ANY
     value = np.where(writes, a.effect, np.where(a.or_equals != ANY, ABSENT, a.equals))
     written, reads = np.flatnonzero(writes), np.flatnonzero(~writes)
-    written = written[np.argsort(key[written] * size + value[written], kind="stable")]
+    written = written[order_by(key[written] * size + value[written])]
     cluster = np.full(len(key), -1, np.int64)
     cluster[written] = np.arange(len(written))
     if len(written):
@@ -118,7 +119,7 @@ def clusters_of(cells: Cells) -> Clusters:
     return Clusters(cluster, np.concatenate([written, np.full(len(cells), -1, np.int64)]), writes)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Zones:
     """What the zones say, key by key.
 
@@ -158,13 +159,9 @@ def _zones_of(cells: Cells) -> _Zones:
     low[len(writer) - keys :] = INITIAL
     high = np.where(last >= 0, a.start[last], INITIAL) if n else low.copy()
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
-    # By key, then place, forward zones behind backward ones: stable sorts, the last criterion first.
-    forward, used = low < high, np.flatnonzero((last >= 0) | (low != INITIAL))
-    order = np.concatenate([used[~forward[used]], used[forward[used]]])
-    order = order[np.argsort(np.minimum(low, high)[order], kind="stable")]
-    if keys > 1:
-        narrow = cluster_key.astype(np.uint16) if keys < 2**16 else cluster_key
-        order = order[np.argsort(narrow[order], kind="stable")]
+    # By key, then place, forward zones behind backward ones.
+    used = np.flatnonzero((last >= 0) | (low != INITIAL))
+    order = used[order_by(cluster_key[used], np.minimum(low, high)[used], (low < high)[used])]
     one, two = (np.full(keys, -1, np.int64) for _ in range(2))
     count, rank = np.zeros(keys, np.int64), np.zeros(len(low), np.int64)
     run.conflicts(order, cluster_key, low, high, one, two, count)
@@ -185,7 +182,7 @@ def _by_zones(cells: Cells) -> Findings:
     if broken or len(key) > CERTIFIED:
         return Findings(broken)
     # Clusters by place, in each the write, then the reads as they began.
-    order = np.lexsort((a.start, ~zones.clusters.writes, zones.rank[zones.clusters.cluster], key))
+    order = order_by(key, zones.rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
     parts = np.split(a.operation[order], np.flatnonzero(np.diff(key[order])) + 1)
     return Findings(orders=dict(zip(unique(key).tolist(), parts, strict=False)))
 
@@ -201,16 +198,16 @@ def _has_order(cells: Cells, skew: int) -> bool:
     early = (writer >= 0) & (ends < np.append(a.start, INITIAL)[writer])
     if (of < 0).any() or early.any() or clusters.writes[follows[same]].any():
         return False
-    used, place = np.unique(of, return_inverse=True)
+    used, place = factorize(of)
     n, zone = len(used), np.stack([np.full(len(used), NEVER), np.full(len(used), INITIAL)], axis=1)
     np.minimum.at(zone[:, 0], place, ends)
     np.maximum.at(zone[:, 1], place, a.start)
     zone[clusters.writer[used] < 0, 0] = INITIAL  # the initial value was there before everything
     source, target = place[before[follows[~same]]], place[follows[~same]]
-    by_source = np.argsort(source, kind="stable")
+    by_source = order_by(source)
     first = np.searchsorted(source[by_source], np.arange(n + 1))
     waits = np.bincount(target, minlength=n).astype(np.int64)
-    sorting = np.stack([np.argsort(zone[:, side], kind="stable") for side in (0, 1)], axis=1)
+    sorting = np.stack([order_by(zone[:, side]) for side in (0, 1)], axis=1)
     run = kernels("linearizability_values", work=4 * len(cells.key))
     free, order = np.zeros(n, np.int64), np.zeros(n, np.int64)
     placed: int = run.values_order(zone, sorting, first, target[by_source], waits, free, order)
@@ -282,7 +279,7 @@ def _replacement(cells: Cells, clusters: Clusters, read: int, skew: int) -> list
     levels = [of == own]
     while True:
         reached = np.ones(len(of), np.bool_) if initial and len(levels) == 1 else _after(cells, levels[-1], skew)
-        following = np.isin(of, of[reached]) & ~np.logical_or.reduce(levels)
+        following = isin(of, of[reached]) & ~np.logical_or.reduce(levels)
         newer = np.flatnonzero(following & began_before)
         if len(newer):
             break
@@ -290,7 +287,7 @@ def _replacement(cells: Cells, clusters: Clusters, read: int, skew: int) -> list
             return []
         levels.append(following)
     # What is understood at once: a write between the one that was read and the read; the last of them.
-    between = np.lexsort((a.start[newer], (clusters.writes & reached)[newer]))
+    between = order_by((clusters.writes & reached)[newer], a.start[newer])
     proof = int(newer[between[-1]])
     steps, later = [(proof, read)], _pick(reached & (of == of[proof]), clusters.writes, a.start)
     for back in range(len(levels) - 1, -1, -1):
@@ -332,7 +329,7 @@ def _told(cells: Cells, clusters: Clusters, steps: list[tuple[int, int]], read: 
 def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
     """One of some operations: a write, if there is one; else the one that began first."""
     entries = np.flatnonzero(chosen)
-    return int(entries[np.lexsort((start[entries], ~writes[entries]))[0]])
+    return int(entries[order_by(~writes[entries], start[entries])[0]])
 
 
 def _after(cells: Cells, chosen: Bool, skew: int) -> Bool:

@@ -19,7 +19,7 @@ from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.history.models import ABSENT, ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
 from tracekit.history.operations import NEVER
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -35,7 +35,7 @@ def decide(cells: Cells) -> Findings:
     if not keys or column is None or column.texts is not None or column.values.dtype.kind != "i":
         return Findings(declined=frozenset(keys))
     number, known = column.values[completion].astype(np.int64), (completion >= 0) & column.present[completion]
-    by_key = np.argsort(cells.key, kind="stable")
+    by_key = order_by(cells.key)
     bounds = np.searchsorted(cells.key[by_key], np.arange(len(cells) + 1))
     broken, orders, declined = dict[int, Broken](), dict[int, Int64](), set[int]()
     for key in keys:
@@ -66,7 +66,7 @@ def _judged(cells: Cells, entries: Int64, revision: Int64, known: Bool) -> Broke
     if (numbers[1:] == numbers[:-1]).any():
         return None
     done = np.flatnonzero(ended)
-    order = entries[done[np.lexsort((a.start[entries[done]], ~change[done], revision[done]))]]
+    order = entries[done[order_by(revision[done], ~change[done], a.start[entries[done]])]]
     return _replayed(cells, order, entries[~ended])
 
 
@@ -75,7 +75,7 @@ def _replayed(cells: Cells, order: Int64, unanswered: Int64) -> Broken | Int64 |
     a = cells.actions
     equals, either, effect, argument = (c.tolist() for c in (a.equals, a.or_equals, a.effect, a.argument))
     writes: dict[int, list[int]] = {}
-    for entry in unanswered[np.argsort(-a.start[unanswered], kind="stable")].tolist():
+    for entry in unanswered[order_by(-a.start[unanswered])].tolist():
         if equals[entry] == ANY and effect[entry] >= 0:
             writes.setdefault(effect[entry], []).append(entry)  # that which began first is taken first
     state, last = int(cells.initial[cells.key[order[0]]]) if len(order) else ABSENT, -1

@@ -16,7 +16,7 @@ from tracekit.consistency.search_sweep import MEMORY, Stuck, Sweep, open_at_once
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 from tracekit.trace.memory import installed
 
 SHOWN = 12
@@ -144,5 +144,5 @@ def _last_writes(cells: Cells, codes: list[int], entry: int, count: int) -> list
     found: list[int] = []
     for code in codes:
         places = np.flatnonzero((a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry]))
-        found += places[np.argsort(a.start[places], kind="stable")][-count:].tolist()
+        found += places[order_by(a.start[places])][-count:].tolist()
     return found

@@ -14,7 +14,7 @@ pass over single operations, after ones over halves, quarters, ..., ends with a 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,6 +24,8 @@ from tracekit.consistency.search_sweep import MEMORY, Stuck, from_states, states
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED, States
 from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.immutable import immutable, immutable_value
+from tracekit.sets import order_by
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -38,7 +40,7 @@ MOST_STATES = 100
 """With more states than these before it, a cut explains nothing; an earlier one is taken."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Core:
     """Why a key has no linearization. Entries are those of `Cells.actions`.
 
@@ -82,7 +84,7 @@ def core_of(cells: Cells, stuck: Stuck, budget: Budget, scale: int, nearest: int
         if window.breaks(kept):
             kept, minimal = _minimised(window, kept)
             chosen = window.entries[kept]
-            chosen = chosen[np.argsort(completed[chosen], kind="stable")]
+            chosen = chosen[order_by(completed[chosen])]
             return Core(
                 tuple(entries[chosen].tolist()),
                 tuple(entries[window.entries[~kept]].tolist()),
@@ -100,7 +102,7 @@ def _until(cells: Cells, stuck: Stuck) -> tuple[Cells, Int64]:
     return selected(cells, entries), entries
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Window:
     """The operations since a cut, and the states at it. `entries` counts them in the cells up to the break."""
 
@@ -149,7 +151,7 @@ def _superfluous(cells: Cells, chosen: Bool) -> Bool:
     rows = np.stack([a.equals, a.or_equals, a.effect], axis=1)[places]
     _, kind = np.unique(rows, axis=0, return_inverse=True)
     kind = kind.reshape(-1)
-    order = np.argsort(kind, kind="stable")
+    order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])
     too_many = np.zeros(len(cells.key), np.bool_)
     too_many[places[order[np.arange(len(order)) - first >= gaps]]] = True

@@ -8,11 +8,11 @@ called wrong where anything was left out before.
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass
 
 from tracekit.consistency.findings import Int64, Undecided
 from tracekit.consistency.search_sweep import ENOUGH, Stuck, Sweep
 from tracekit.execution import Budget
+from tracekit.immutable import immutable_value
 from tracekit.kernels import linearizability_configurations as sets
 from tracekit.kernels import linearizability_search as layout
 from tracekit.kernels import linearizability_transitions as moves
@@ -26,7 +26,7 @@ EVERY, KEPT = 16, 256
 the last event on before which nothing was left out."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Stage:
     """How a sweep stood between two events. slots: those of the operations open there. rows: its configurations."""
 

@@ -7,7 +7,6 @@ at a moment is a set of them. See `tracekit.kernels.linearizability_search`.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -19,11 +18,12 @@ from tracekit.execution import STEPS, Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
 from tracekit.history.operations import NEVER
+from tracekit.immutable import immutable_value
 from tracekit.kernels import linearizability_configurations as sets
 from tracekit.kernels import linearizability_search as layout
 from tracekit.kernels import linearizability_transitions as moves
 from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
-from tracekit.sets import unique
+from tracekit.sets import factorize, order_by, unique
 
 Int64 = NDArray[np.int64]
 
@@ -52,7 +52,7 @@ TURN = 5_000_000
 """Steps of the compiled kernel between two looks at the clock: some tenths of a second."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Stuck:
     """Where a key has no linearization any more. Entries are those of `Cells.actions`.
 
@@ -81,7 +81,7 @@ def previous(cells: Cells) -> Int64:
     if cells.program is None:
         return found
     client, turn = cells.program.T
-    order = np.lexsort((turn, client, cells.key))
+    order = order_by(cells.key, client, turn)
     ended = (cells.actions.end[order] != NEVER) & (client[order] >= 0)
     place = np.where(ended, np.arange(len(order)), -1)
     last = np.maximum.accumulate(np.r_[-1, place])[:-1]
@@ -118,7 +118,7 @@ def _timeline(cells: Cells) -> tuple[Int64, Int64, Int64]:
     ended = np.flatnonzero(a.end != NEVER)
     event = np.concatenate([2 * np.arange(n), 2 * ended + 1])
     moment = np.concatenate([a.start, a.end[ended]])
-    event = event[np.lexsort((event & 1, moment, cells.key[event >> 1]))]
+    event = event[order_by(cells.key[event >> 1], moment, event & 1)]
     key = cells.key[event >> 1]
     first = np.flatnonzero(np.r_[True, key[1:] != key[:-1]]) if n else np.empty(0, np.int64)
     return event, first, np.r_[first[1:], len(event)] if n else first
@@ -169,7 +169,7 @@ class Sweep:
         self.events, first, end = _timeline(cells)
         self.key_of = cells.key[self.events[first] >> 1]
         # Short keys first: an exhausted budget then leaves as few keys undecided as possible.
-        by_size = np.argsort(end - first, kind="stable")
+        by_size = order_by(end - first)
         self.key_of = self.key_of[by_size]
         self.keys = np.zeros((len(first), 6), np.int64)
         self.keys[:, layout.FIRST_EVENT], self.keys[:, layout.END_EVENT] = first[by_size], end[by_size]
@@ -203,8 +203,8 @@ class Sweep:
         columns = (a.equals, a.or_equals, a.differs, a.effect, a.argument)
         same = np.zeros(n, np.int64)
         for column in columns:
-            values, code = np.unique(column, return_inverse=True)
-            _, same = np.unique(same * (len(values) + 1) + code, return_inverse=True)
+            values, code = factorize(column)
+            _, same = factorize(same * (len(values) + 1) + code)
         plain = (a.equals == ANY) & (a.differs == ANY) & (a.effect >= 0)
         deadline = np.full(n, NEVER, np.int64)
         completions = np.flatnonzero(self.events & 1)

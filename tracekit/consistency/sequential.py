@@ -15,6 +15,7 @@ from tracekit.consistency.sequential_search import Outcome, search
 from tracekit.consistency.session_history import DISTINCT, LISTED, Found, SessionHistory, session_check
 from tracekit.execution import Budget, Options
 from tracekit.results import Violation
+from tracekit.sets import order_by
 from tracekit.words import count, listed
 
 SHOWN = 5
@@ -57,7 +58,7 @@ def sequential(history: SessionHistory, options: Options) -> Found:
 def _torn(chains: Chains, outcome: Outcome) -> bool:
     """Whether the key of a compare-and-set was written between its read and its write."""
     order, sessions = chains.entry[outcome.order], chains.history.sessions
-    order = order[np.argsort(sessions.key[order], kind="stable")]
+    order = order[order_by(sessions.key[order])]
     writes = np.zeros(len(sessions), np.int64)
     writes[order] = np.cumsum(sessions.write[order])
     swaps = np.flatnonzero(np.diff(sessions.operation) == 0)

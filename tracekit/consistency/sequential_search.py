@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import count
 
 import numpy as np
@@ -12,8 +11,10 @@ from tracekit.consistency.causal_order import Chains
 from tracekit.consistency.causal_saturation import Saturated
 from tracekit.execution import Budget
 from tracekit.history.sessions import AMBIGUOUS, INITIAL
+from tracekit.immutable import immutable_value
 from tracekit.kernels import interleaving
 from tracekit.kernels.engine import COMPILE_FROM, kernels
+from tracekit.sets import factorize, isin, order_by
 
 Int32 = NDArray[np.int32]
 
@@ -34,7 +35,7 @@ INTERPRETED = 2_000
 """Steps that a small history is searched before anything is compiled."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Outcome:
     """What a search came to.
 
@@ -62,7 +63,7 @@ def steps_of(chains: Chains) -> Int32:
     sessions, entry = chains.history.sessions, chains.entry
     source = chains.nodes[:, 2]
     steps = np.empty((len(entry), 4), np.int32)
-    may_be_initial = np.isin(sessions.value[entry], sessions.initial)
+    may_be_initial = isin(sessions.value[entry], sessions.initial)
     kind = np.where(sessions.open[entry], interleaving.OPEN, interleaving.WRITE)
     read = ~sessions.write[entry]
     kind[read] = interleaving.READ
@@ -70,7 +71,7 @@ def steps_of(chains: Chains) -> Int32:
     kind[either] = np.where(may_be_initial[either], interleaving.BLANK, interleaving.EITHER)
     kind[either & sessions.unclear_keys[chains.nodes[:, 1]]] = interleaving.FREE
     steps[:, interleaving.KIND], steps[:, interleaving.KEY] = kind, chains.nodes[:, 1]
-    steps[:, interleaving.VALUE] = np.unique(sessions.value, return_inverse=True)[1][entry]
+    steps[:, interleaving.VALUE] = factorize(sessions.value)[1][entry]
     steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)  # -1 in `current` is the initial value as well
     return steps
 
@@ -110,7 +111,7 @@ class Search:
         self.steps = steps_of(chains)
         n, keys = len(self.steps), len(chains.history.sessions.names)
         kind, key = self.steps[:, interleaving.KIND], self.steps[:, interleaving.KEY]
-        undetermined = np.isin(kind, (interleaving.EITHER, interleaving.BLANK))
+        undetermined = isin(kind, (interleaving.EITHER, interleaving.BLANK))
         self.is_open_key = np.zeros(keys, np.bool_)
         self.is_open_key[key[undetermined]] = True
         self.open_keys = np.flatnonzero(self.is_open_key).astype(np.int32)
@@ -186,5 +187,5 @@ class Search:
 def _places(values: NDArray[np.int64]) -> Int32:
     """The place of each in ascending order, the earlier of equals first."""
     out = np.empty(len(values), np.int32)
-    out[np.argsort(values, kind="stable")] = np.arange(len(values))
+    out[order_by(values)] = np.arange(len(values))
     return out

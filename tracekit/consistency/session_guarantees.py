@@ -22,6 +22,7 @@ from tracekit.consistency.session_guarantees_witness import cycle_of_writes, ini
 from tracekit.consistency.session_history import Found, SessionHistory, session_check, session_history
 from tracekit.execution import Execution, Options
 from tracekit.results import Violation
+from tracekit.sets import order_by
 
 Int32 = NDArray[np.int32]
 
@@ -62,9 +63,7 @@ def recorded_places(execution: Execution) -> Int32:
     """The place of every operation of the sessions in the recording; ask through `execution.derive`."""
     operation = execution.derive(session_history).sessions.operation
     place = np.empty(len(operation), np.int32)
-    place[np.argsort(operation, kind="stable")] = np.arange(
-        len(operation)
-    )  # operations are in the order of their first rows
+    place[order_by(operation)] = np.arange(len(operation))  # operations are in the order of their first rows
     return place
 
 
@@ -129,7 +128,7 @@ def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints
     for start, end in zip(constraints.start.tolist(), constraints.end.tolist(), strict=True):
         before.setdefault(end, []).append(start)
     writes = np.flatnonzero(sessions.write)
-    writes = writes[np.argsort(history.execution.derive(recorded_places)[writes], kind="stable")]
+    writes = writes[order_by(history.execution.derive(recorded_places)[writes])]
     order = [u for u in emitted(writes.tolist(), lambda u: before.get(u, ())) if u < len(sessions)]
     events = [history.event(operation) for operation in sessions.operation[order]]
     return {"kind": "write-order", "guarantees": names, "order": events}

@@ -7,7 +7,7 @@ that one edge out of it stands for an edge out of each.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import IntEnum
 from typing import Any
 
@@ -15,7 +15,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.history.sessions import INITIAL, Sessions
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
+from tracekit.sets import factorize, order_by
 
 Int32 = NDArray[np.int32]
 Int64 = NDArray[np.int64]
@@ -37,7 +39,7 @@ class Axiom(IntEnum):
     WRITES_FOLLOW_READS = 3
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Constraints:
     """Edges of the order of writes.
 
@@ -103,7 +105,7 @@ class Constraints:
         return np.flatnonzero(spanned[start] & spanned[end])
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Places:
     """The entries session by session and, within each, key by key, in program order.
 
@@ -119,7 +121,7 @@ class Places:
     def of(cls, sessions: Sessions) -> Places:
         """O(n log n)."""
         code = sessions.session.astype(np.int64) * len(sessions.names) + sessions.key
-        entry = np.argsort(code, kind="stable")
+        entry = order_by(code)
         code = code[entry]
         first = np.ones(len(code), np.bool_)
         first[1:] = code[1:] != code[:-1]
@@ -207,7 +209,7 @@ def _after_reads(sessions: Sessions) -> Constraints:
     if n:
         following[:-1] = np.minimum.accumulate(np.where(sessions.write, entry, n)[::-1])[::-1][1:]
     reads = np.flatnonzero((sessions.source >= 0) & (following < ends))
-    home, gatherer = np.unique(following[reads], return_inverse=True)  # each gatherer stands right before a write
+    home, gatherer = factorize(following[reads])  # each gatherer stands right before a write
     parts = [(sessions.source[reads].astype(np.int64), n + gatherer, reads)]
     nothing = np.full(len(home), -1)
     goes_on = np.flatnonzero(sessions.session[home[1:]] == sessions.session[home[:-1]])
@@ -252,7 +254,7 @@ def _own_writes(sessions: Sessions, places: Places) -> Constraints:
 
 def _replaced(entry: Int64, own: Bool, last: Int64, reads: Int64, written: Int64) -> tuple[Int64, Int64, Int64]:
     """The own writes between an own write and a later read of it, which must come before it."""
-    latest = np.lexsort((reads, written))
+    latest = order_by(written, reads)
     reads, written = reads[latest], written[latest]
     final = np.ones(len(written), np.bool_)
     final[:-1] = written[1:] != written[:-1]
@@ -278,7 +280,7 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     if not len(chosen):
         return 0, []
     begins, leads, nodes = _renumbered(constraints.start[chosen], constraints.end[chosen], len(place))
-    order = np.argsort(begins, kind="stable")
+    order = order_by(begins)
     firsts = np.zeros(nodes + 1, np.int32)
     np.cumsum(np.bincount(begins, minlength=nodes), out=firsts[1:])
     targets = leads[order].astype(np.int32)
@@ -288,7 +290,7 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     sizes = np.bincount(component, minlength=count)
     knotted = np.flatnonzero(sizes > 1)
     members = np.flatnonzero(sizes[component] > 1)
-    members = members[np.argsort(component[members], kind="stable")]
+    members = members[order_by(component[members])]
     last = np.cumsum(sizes[knotted])
     found = []
     for knot, end in list(zip(knotted.tolist(), last.tolist(), strict=True))[:most]:

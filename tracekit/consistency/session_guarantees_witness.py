@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from tracekit.consistency.findings import Int64
 from tracekit.consistency.history import READS_FROM, SAME_PROCESS, Tie
 from tracekit.consistency.session_guarantees_order import Axiom, Constraints
 from tracekit.consistency.session_history import SessionHistory
+from tracekit.immutable import immutable_value
 from tracekit.results import Violation
 from tracekit.words import listed
 
@@ -36,7 +35,7 @@ def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: In
     return _violation(history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees})
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Step:
     """One write before another in every order of writes that the guarantee allows, and the reads that say so.
 

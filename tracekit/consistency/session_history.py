@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any
 
@@ -26,8 +26,9 @@ from tracekit.history.sessions import (
     Sessions,
     sessions_of,
 )
+from tracekit.immutable import immutable
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, order_by, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -58,7 +59,7 @@ def applies(execution: Execution) -> bool:
     return choice is None or choice.model.name in MEMORIES
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class SessionHistory(History):
     """The operations of an execution as sessions.
 
@@ -92,7 +93,7 @@ class SessionHistory(History):
     def thin_air(self) -> Int64:
         """Operations that read a value that nobody wrote, in file order."""
         found = self.sessions.operation[self.sessions.source == UNWRITTEN].astype(np.int64)
-        ordered: Int64 = found[np.argsort(self.operations.completion[found], kind="stable")]
+        ordered: Int64 = found[order_by(self.operations.completion[found])]
         return ordered
 
 
@@ -134,7 +135,7 @@ def first_reads(history: SessionHistory) -> Int64:
         sessions.session.astype(np.int64) * len(sessions.names) + sessions.key,
         np.flatnonzero(sessions.write),
     )
-    own, first = np.unique(pairs, return_inverse=True)[1], np.full(len(sessions), len(sessions))
+    own, first = factorize(pairs)[1], np.full(len(sessions), len(sessions))
     first[own[writes[::-1]]] = writes[::-1]
     operations: Int64 = sessions.operation[found[found < first[own[found]]]].astype(np.int64)
     return operations
@@ -166,7 +167,7 @@ def _ambiguity(history: History, sessions: Sessions) -> str:
     )
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Found:
     """What a check found in sessions.
 
@@ -295,16 +296,16 @@ def guessed(execution: Execution) -> SessionHistory:
     values = int(sessions.value.max(initial=0)) + 1
     code = sessions.key.astype(np.int64) * values + sessions.value
     row = operations.row[sessions.operation]
-    order = writes[np.lexsort((row[writes], code[writes]))]
+    order = writes[order_by(code[writes], row[writes])]
     # Places among the writes of each key and value: a sorted list of pairs, in which each read is looked up.
-    pairs = np.unique(code, return_inverse=True)[1] * (len(execution.trace) + 1)
+    pairs = factorize(code)[1] * (len(execution.trace) + 1)
     asked = pairs[reads] + operations.completion[sessions.operation[reads]]
     at = np.searchsorted(pairs[order] + row[order], asked) - 1
     earlier = (at >= 0) & (pairs[order[np.maximum(at, 0)]] == pairs[reads])
     following = np.minimum(at + 1, len(order) - 1)
     later = pairs[order[following]] == pairs[reads] if len(order) else earlier
     chosen = np.where(later, order[following], INITIAL) if len(order) else np.full(len(reads), INITIAL)
-    chosen[np.isin(sessions.value[reads], sessions.initial)] = INITIAL
+    chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen
     certain = replace(sessions, source=source)

@@ -16,7 +16,7 @@ from tracekit.consistency.cells import Cells, of_keys
 from tracekit.consistency.findings import Findings
 from tracekit.execution import Budget, Execution
 from tracekit.history.operations import BEGINNING, NEVER, out_of_turn, overlapping
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.words import duration
 
 Bool = NDArray[np.bool_]
@@ -44,9 +44,9 @@ def _turns(execution: Execution) -> NDArray[np.int64]:
     trace, operations = execution.trace, execution.operations
     seq = trace.seq[operations.row]
     turn = np.empty(len(operations), np.int64)
-    turn[np.lexsort((seq, operations.process))] = np.arange(len(operations))
+    turn[order_by(operations.process, seq)] = np.arange(len(operations))
     tangled = unique(operations.process[overlapping(trace, operations)])
-    client = np.where(np.isin(operations.process, tangled), -1, operations.process).astype(np.int64)
+    client = np.where(isin(operations.process, tangled), -1, operations.process).astype(np.int64)
     return np.stack([client, turn], axis=1)
 
 
@@ -59,13 +59,13 @@ def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -
         said = f"{cells.listed(found.broken)}: not linearizable" if found.broken else "linearizable"
         why = f"{said} by the clocks, but they are declared to differ without a bound: nothing follows"
         return replace(found, broken={}), [why]
-    broken = np.isin(np.arange(len(cells)), list(found.broken))
+    broken = isin(np.arange(len(cells)), list(found.broken))
     asked = cells.having(cells.history.execution.derive(unordered_calls)[cells.actions.operation])
     asked = asked | broken if skew else asked & ~broken
     if not skew and cells.actions.calls is not None and asked.any():
         # An order that keeps apart what happened in one moment keeps program order as well; else it is searched.
         strict = methods.judge(row_by_row(of_keys(cells, asked)), budget)
-        asked &= np.isin(np.arange(len(cells)), [*strict.broken, *strict.undecided])
+        asked &= isin(np.arange(len(cells)), [*strict.broken, *strict.undecided])
     if not asked.any():
         return found, []
     ordered, unclear = with_program_order(of_keys(cells, asked))
@@ -86,7 +86,7 @@ def row_by_row(cells: Cells) -> Cells:
     """Nothing happens at once: what was recorded of one moment did so in the order of places, then of rows."""
     a, operations, trace = cells.actions, cells.history.operations, cells.history.execution.trace
     row = np.concatenate([operations.invoke[a.operation], operations.completion[a.operation]])
-    order = np.lexsort((row, trace.seq[row], np.concatenate([a.start, a.end])))
+    order = order_by(np.concatenate([a.start, a.end]), trace.seq[row], row)
     moment = np.empty(len(row), np.int64)
     moment[order] = np.arange(len(row))
     start = np.where(a.start == BEGINNING, BEGINNING, moment[: len(a.start)])

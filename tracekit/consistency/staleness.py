@@ -15,6 +15,7 @@ from tracekit.consistency.session_history import Found, applies, result_of, sess
 from tracekit.consistency.staleness_measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
+from tracekit.sets import order_by
 from tracekit.words import count, duration
 
 Int64 = NDArray[np.int64]
@@ -62,7 +63,7 @@ def _over(found: Staleness, versions: int | None, time_ns: int | None) -> Int64:
     if time_ns is not None:
         over |= found.behind_ns > time_ns
     places = np.flatnonzero(over)
-    return places[np.lexsort((places, -found.behind_ns[places], -found.versions[found.stale[places]]))]
+    return places[order_by(-found.versions[found.stale[places]], -found.behind_ns[places], places)]
 
 
 def _doubts(found: Staleness, bounds: Any) -> tuple[str, ...]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -13,8 +12,10 @@ from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.history.sessions import INITIAL
+from tracekit.immutable import immutable
 from tracekit.kernels import atomicity
 from tracekit.kernels.engine import kernels
+from tracekit.sets import order_by
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -25,7 +26,7 @@ MOST_STEPS = 50
 """Steps an operation that the question whether a history is 2-atomic may take."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Staleness:
     """For every read whose write is known, what had certainly replaced it when the read began.
 
@@ -86,7 +87,7 @@ class Staleness:
         """Shape (stale reads,): operations the reader began since the value was replaced, the read included."""
         sessions = self.history.sessions
         base = np.minimum(self.start, NEVER - 1)
-        order = np.lexsort((base, sessions.session))
+        order = order_by(sessions.session, base)
         wanted_session = sessions.session[self.reads[self.stale]]
         moment = self.done[self.replaced_by[self.stale]]
         low = _after(sessions.session[order], base[order], wanted_session, moment)
@@ -106,7 +107,7 @@ class Staleness:
         if len(self.early) or not len(self.reads) or self.skew_ns or elsewhere.any():
             return None
         writes = np.flatnonzero(sessions.write)
-        order = writes[np.lexsort((self.done[writes], sessions.key[writes]))]
+        order = writes[order_by(sessions.key[writes], self.done[writes])]
         rank = np.full(len(sessions), -1, np.int64)
         rank[order] = np.arange(len(order))
         source = sessions.source[self.reads].astype(np.int64)
@@ -138,21 +139,21 @@ class Staleness:
         key = np.concatenate([np.arange(keys), sessions.key[writes]])
         start = np.concatenate([np.full(keys, BEGINNING - 1), self.start[writes]])
         done = np.concatenate([np.full(keys, BEGINNING - 1), self.done[writes]])
-        order = np.lexsort((start, key))
+        order = order_by(key, start)
         place = np.empty(len(order), np.int64)
         place[order] = np.arange(len(order))
         entry = np.full(len(sessions), -1)
         entry[writes] = place[keys:]
         read_key, begun = sessions.key[self.reads], self.start[self.reads]
-        by_start = np.lexsort((begun, read_key))
+        by_start = order_by(read_key, begun)
         written = sessions.source[self.reads][by_start]
         source = np.where(written >= 0, entry[written], place[read_key[by_start]])
         of_first = _begins(source, len(order))
-        module = kernels("atomicity", work=len(order) + len(source))
+        module = kernels("atomicity", work=8 * (len(order) + len(source)))
         found: int = module.is_atomic(
             k, _begins(key, keys), _begins(read_key, keys), start[order], done[order],
-            np.lexsort((done[order], -key[order]))[::-1], begun[by_start], source, of_first,
-            np.argsort(source, kind="stable"), MOST_STEPS * (len(order) + len(source)),
+            order_by(-key[order], done[order])[::-1], begun[by_start], source, of_first,
+            order_by(source), MOST_STEPS * (len(order) + len(source)),
         )  # fmt: skip
         return found
 
@@ -199,7 +200,7 @@ def _behind(history: SessionHistory, reads: Int64, start: Int64, done: Int64, sk
     versions, replaced_by = np.zeros(len(reads), np.int64), np.full(len(reads), -1)
     if not len(writes) or not len(reads):
         return versions, replaced_by
-    order = writes[np.lexsort((start[writes], sessions.key[writes]))]
+    order = writes[order_by(sessions.key[writes], start[writes])]
     key, source = sessions.key[order], sessions.source[reads].astype(np.int64)
     # Moments are compared with a margin of the skew; NEVER stays out of reach.
     read_done = np.where(source >= 0, done[source], -(2**63))
@@ -212,8 +213,8 @@ def _behind(history: SessionHistory, reads: Int64, start: Int64, done: Int64, sk
     replaced_by[stale] = order[at[stale]]
     if not len(stale):
         return versions, replaced_by
-    by_moment = stale[np.argsort(begun[stale], kind="stable")]
-    by_done = np.argsort(done[order], kind="stable")
+    by_moment = stale[order_by(begun[stale])]
+    by_done = order_by(done[order])
     count = np.zeros(len(stale), np.int64)
     kernels("staleness", work=2 * len(sessions)).versions_between(
         _later(done[order[by_done]], skew), by_done, begun[by_moment], first[by_moment], last[by_moment], count,
@@ -238,7 +239,8 @@ def _after(
     """
     begins = _begins(group, int(wanted.max(initial=-1)) + 1)
     out = np.empty(len(wanted), np.int64)
-    kernels("staleness", work=len(group) + len(wanted)).first_after(begins, moment, wanted, when, strictly, out)
+    run = kernels("staleness", work=len(wanted) * len(group).bit_length())
+    run.first_after(begins, moment, wanted, when, strictly, out)
     return out
 
 
@@ -253,7 +255,7 @@ def _first_done(key: NDArray[np.int32], done: Int64) -> Int64:
     """For every place the place, from there to the end of its key, of the write that is done first. O(n log n)."""
     n = len(done)
     rank = np.empty(n, np.int64)
-    rank[np.argsort(done, kind="stable")] = np.arange(n)
+    rank[order_by(done)] = np.arange(n)
     # Within a key the least rank from the end on; keys later in the list are kept apart by a larger offset.
     shifted = rank + key.astype(np.int64) * n
     least = np.minimum.accumulate(shifted[::-1])[::-1] - key.astype(np.int64) * n

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from tracekit.checks.answers import Int64
@@ -11,8 +9,9 @@ from tracekit.checks.facts import Facts, differing
 from tracekit.checks.rules import Finding, one, rule
 from tracekit.checks.timeline import Timeline, scattered
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -21,7 +20,7 @@ SHOWN = 3
 """Updates that a sentence names."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Deliveries(Facts):
     """Updates that a replica applied; life: the place at which it began, or was last reset."""
 
@@ -29,7 +28,7 @@ class Deliveries(Facts):
     life: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class States(Facts):
     """Recorded states; delivered: a number for the set of updates before, the same for the same ones."""
 
@@ -59,7 +58,7 @@ class Replicas(Timeline):
         added[self.deliveries.at] = drawn[self.deliveries.update]
         total = np.append(0, np.cumsum(added))
         late = [name for name, c in self.trace.run.coverage.items() if not c.get("start", True)]
-        unknown = np.isin(
+        unknown = isin(
             self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
         )
         states = self.named(STATE)

@@ -19,6 +19,7 @@ from tracekit.consistency.history import either
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT
 from tracekit.history.operations import NEVER
+from tracekit.sets import order_by
 
 NARROW, NEAR, MORE = 32, 16, 4
 """Configurations that are followed, and events that the sweep goes back where these fail: each time so many times as
@@ -155,7 +156,7 @@ def decide(cells: Cells, budget: Budget, sweep: Callable[[Cells, int, Budget], S
     """Judges every key, short ones first, so that an exhausted budget leaves as few undecided as possible."""
     broken, undecided = dict[int, Broken](), dict[int, Undecided]()
     sizes = cells.sizes
-    for key in np.flatnonzero(sizes)[np.argsort(sizes[sizes > 0], kind="stable")].tolist():
+    for key in np.flatnonzero(sizes)[order_by(sizes[sizes > 0])].tolist():
         found = sweep(cells, key, budget).run()
         if isinstance(found, Broken):
             broken[key] = found

@@ -23,6 +23,7 @@ from tracekit.history.operations import Int64, Operations, Outcome, operations_o
 from tracekit.history.sessions import READS
 from tracekit.kernels.engine import kernels
 from tracekit.registry import Export
+from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.output import write_whole
 from tracekit.trace.trace import Trace
@@ -47,7 +48,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         )  # fmt: skip
     # Entry 2k is the invocation of operation k, 2k + 1 its completion. Operations that touch are concurrent.
     moments = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
-    order = np.lexsort((np.arange(len(moments)) % 2, moments))
+    order = order_by(moments, np.arange(len(moments)) % 2)
     process, free = np.empty(len(operations), np.int64), np.full(len(trace.processes), -1)
     owner, below = operations.process.astype(np.int64), np.full(len(operations), -1)
     used = kernels("lanes", work=len(order)).lanes(order, owner, process, free, below)

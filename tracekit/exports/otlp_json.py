@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
 
@@ -15,6 +14,7 @@ import pyarrow.compute as pc
 from tracekit.exports.text import as_json, comma_separated, concatenated, json_texts, write_lines
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.formats.tracing.span_table import SpanTable, cells
+from tracekit.immutable import immutable_value
 from tracekit.order.spans import SpanKind
 from tracekit.registry import Export
 from tracekit.trace.columns import Column, numbers_of
@@ -28,7 +28,7 @@ VALUES = {pa.string(): "stringValue", pa.int64(): "intValue", pa.float64(): "dou
 YEAR_2000 = 946_684_800 * 10**9
 
 
-@dataclass(frozen=True)
+@immutable_value
 class _Spans:
     """Columns with a row for each span, by OTLP's names. nested: members that are JSON already."""
 

@@ -14,6 +14,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.exports.text import quoted, wrapped, write_lines
 from tracekit.registry import Export
+from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind
@@ -50,7 +51,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         )  # fmt: skip
     program = Execution(trace).program_order
     rows = np.sort(np.flatnonzero(trace.kind != Kind.FAULT))
-    rows = rows[np.lexsort((program.index[rows], trace.process[rows]))]
+    rows = rows[order_by(trace.process[rows], program.index[rows])]
 
     def log(file: BinaryIO) -> None:
         step = max(1, CELLS // max(1, len(trace.processes)))

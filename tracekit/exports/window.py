@@ -15,6 +15,7 @@ from tracekit.exports.text import concatenated
 from tracekit.formats.tracing.span_table import cells
 from tracekit.order.happens_before import Rows
 from tracekit.registry import Export
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.words import count
@@ -60,7 +61,7 @@ class Window:
     def times(self) -> Rows:
         """For each event of the run, in ns. No two are equal: viewers know the order of events by their times alone."""
         recorded, times = self._clock(), np.zeros(len(self.trace), np.int64)
-        rows, steps = self.rows[np.argsort(recorded[self.rows], kind="stable")], APART * np.arange(len(self.rows))
+        rows, steps = self.rows[order_by(recorded[self.rows])], APART * np.arange(len(self.rows))
         times[rows] = np.maximum.accumulate(recorded[rows] - steps) + steps
         return times
 

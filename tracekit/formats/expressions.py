@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
-from dataclasses import dataclass
 
 import numpy as np
 import pyarrow as pa
@@ -12,6 +11,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
+from tracekit.immutable import immutable_value
 from tracekit.trace.columns import numbers_of
 
 LONGEST = 4000
@@ -24,7 +24,7 @@ _MISSING = re.compile(r"\(\?<?[=!>]|\\[1-9]|[*+?}]\+")
 """What RE2 leaves out, for no engine that has it ends in linear time."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Expression:
     """An expression that RE2 takes.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from itertools import accumulate, pairwise
 
 import numpy as np
 import pyarrow as pa
@@ -12,7 +12,9 @@ from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
 from tracekit.formats.expressions import Expression
-from tracekit.formats.text import Rejects
+from tracekit.formats.text import Rejects, offsets_of
+from tracekit.immutable import immutable
+from tracekit.threads import side_by_side
 from tracekit.trace.columns import Column, from_arrow
 
 Int64 = NDArray[np.int64]
@@ -20,9 +22,11 @@ Int64 = NDArray[np.int64]
 BATCH = 1 << 16
 MARK = b"\1"
 MOST_GROUPS = 9
+PIECE, OVERLAP = 1 << 23, 1 << 18
+"""Bytes of a long text that one processor searches at a time, and how far it looks into the next piece."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Found:
     """The matches of an expression, but for matches of nothing.
 
@@ -34,30 +38,73 @@ class Found:
     """
 
     spans: Int64
-    text: bytes
+    text: memoryview
     groups: dict[str, Int64]
+
+    def of(self, group: str, match: int) -> bytes:
+        """What a group found in one match."""
+        begin, end = self.groups[group][match].tolist()
+        return bytes(self.text[begin:end])
 
 
 def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Found:
     """All matches of an expression that came with a file, across lines, left to right.
 
-    RE2 itself writes each match and its groups between marks, so that no loop over matches is needed.
+    A long text is searched in pieces, on all processors; in one go if neighbours disagree where they overlap. That
+    finds the same matches, unless one is longer than the overlap and has others within it.
 
     Raises
     ------
     TracekitError: TK203 for more groups than RE2 can write.
     """
-    parts = len(expression.groups) + 1
-    if parts > MOST_GROUPS + 1:
+    if len(expression.groups) > MOST_GROUPS:
         raise TracekitError(
-            "TK203", "the regular expression has too many named groups", at=at, found=f"{parts - 1}",
+            "TK203", "the regular expression has too many named groups", at=at, found=f"{len(expression.groups)}",
             want=f"at most {MOST_GROUPS}", help="(?:...) groups without a name",
         )  # fmt: skip
+    cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
+
+    def line_after(place: int) -> int:
+        return data.find(b"\n", place, end) + 1 or end
+
+    stretches = [(line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)]
+    pieces = side_by_side(lambda stretch: _search(expression, data, *stretch), stretches)
+    return pieces[0] if len(pieces) == 1 else _spliced(pieces) or _search(expression, data, begin, end)
+
+
+def _spliced(pieces: list[Found]) -> Found | None:
+    """The matches of overlapping pieces, each once; None unless all neighbours have two in common.
+
+    A piece may begin within a match, and end within one. After a match that both have, both searches go on alike.
+    """
+    firsts, lasts = [0], []
+    for one, other in pairwise(pieces):
+        _, here, there = np.intersect1d(one.spans[:, 0], other.spans[:, 0], assume_unique=True, return_indices=True)
+        same = np.flatnonzero((one.spans[here, 1] == other.spans[there, 1]) & (here >= firsts[-1]))
+        if len(same) < 2:
+            return None
+        lasts.append(int(here[same[0]]) + 1)
+        firsts.append(int(there[same[0]]) + 1)
+    offsets = accumulate((len(piece.text) for piece in pieces), initial=0)
+    kept = list(zip(pieces, map(slice, firsts, [*lasts, None]), offsets, strict=False))
+    return Found(
+        np.concatenate([piece.spans[some] for piece, some, _ in kept]),
+        np.concatenate([np.frombuffer(piece.text, np.uint8) for piece in pieces]).data,
+        {
+            name: np.concatenate([piece.groups[name][some] + by for piece, some, by in kept])
+            for name in pieces[0].groups
+        },
+    )
+
+
+def _search(expression: Expression, data: bytes, begin: int, end: int) -> Found:
+    """RE2 itself writes each match and its groups between marks, so that no loop over matches is needed."""
+    parts = len(expression.groups) + 1
     searched = pa.array([data[begin:end].replace(MARK, b" ")], pa.large_string())
     written = MARK + MARK.join(b"\\%d" % part for part in range(parts)) + MARK
     marked = pc.replace_substring_regex(searched, expression.text, written.decode())
-    text = (marked.buffers()[2] or pa.py_buffer(b"")).to_pybytes()
-    marks = np.flatnonzero(np.frombuffer(text, np.uint8) == MARK[0]).reshape(-1, parts + 1)
+    text = memoryview(marked.buffers()[2] or b"").cast("B")
+    marks = offsets_of(MARK, text).reshape(-1, parts + 1)
     spans = np.stack([marks[:, :-1] + 1, marks[:, 1:]], axis=2)
     lengths = spans[:, 0, 1] - spans[:, 0, 0]
     longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)  # the marked text than the searched one, so far
@@ -98,7 +145,7 @@ def set_aside_rest(
     )  # fmt: skip
 
 
-def texts_at(data: bytes, spans: Int64) -> Column:
+def texts_at(data: bytes | memoryview, spans: Int64) -> Column:
     """A group's texts; absent where it took no part in the match, and where a text is empty."""
     present = spans[:, 1] > spans[:, 0]
     ends = np.maximum.accumulate(np.where(present, spans[:, 1], 0))

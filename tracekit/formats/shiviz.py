@@ -8,6 +8,7 @@ required, others are kept; matches are looked for across lines; a clock is JSON 
 
 from __future__ import annotations
 
+import io
 import re
 from collections.abc import Callable
 from pathlib import Path
@@ -18,7 +19,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.matches import Found, find_marked, set_aside_rest, texts_at
-from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order, read_clocks
 from tracekit.registry import Format
 from tracekit.trace.assemble import assemble
@@ -50,6 +51,7 @@ SAMPLE = 1 << 16
 INFERRED = "expression: {}, of those that are built in the one that fits best"
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
 """A host and the clock that names it."""
+_VISIBLE = re.compile(rb"\S")
 _HEADER = re.compile(rb"[^\n]*\(\?P?<(?:host|clock|event)>[^\n]*")
 
 
@@ -70,14 +72,15 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 where the expression finds no event, TK203 where it cannot be used.
     """
-    data = read_bytes(path).replace(b"\r\n", b"\n")
+    data = read_bytes(path)
+    data = data.replace(b"\r\n", b"\n") if b"\r" in data else data  # one byte is found ten times faster than two
     expression, delimiter, start, inferred = _header(path, data)
     stretches = [
         (begin, end, label)
         for begin, end, label in _executions(data, delimiter, start, str(path))
-        if data[begin:end].strip()
+        if _VISIBLE.search(data, begin, end)
     ]
-    feeds = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
+    feeds = offsets_of(b"\n", data)
     traces = []
     for number, (begin, end, label) in enumerate(stretches, 1):
         name = f"{path}#{number}" if len(stretches) > 1 else str(path)
@@ -93,10 +96,9 @@ def read(path: Path) -> list[Trace]:
 
 def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int, tuple[str, ...]]:
     """The expression, the delimiter, where the log begins, and what of it was inferred."""
-    lines = data.split(b"\n", 2)
-    first = lines[0].decode().strip()
-    second = lines[1].decode().strip() if len(lines) > 1 else ""
-    start = len(data) if len(lines) < 3 else len(lines[0]) + len(lines[1]) + 2
+    lines = io.BytesIO(data)
+    first, second = (lines.readline().decode().strip() for _ in range(2))
+    start = lines.tell()
     if _HEADER.match(data):
         given = compile_expression(first, GROUPS, f"{path}, line 1")
         return given, compile_expression(second, (), f"{path}, line 2") if second else None, start, ()
@@ -123,8 +125,8 @@ def _best(text: bytes) -> tuple[str, int]:
 def _explained(found: Found, text: bytes) -> int:
     """How many lines are events: the clock names the host, no clock is read as text, and nothing of a line is left."""
     lines = 0
-    for (begin, end), *spans in zip(found.spans.tolist(), *(found.groups[g].tolist() for g in GROUPS), strict=True):
-        host, clock, event = (found.text[start:stop] for start, stop in spans)
+    for match, (begin, end) in enumerate(found.spans.tolist()):
+        host, clock, event = (found.of(group, match) for group in GROUPS)
         named = host and re.fullmatch(rb'\{[^{}]*"%s\\?"\s*:\s*\d[^{}]*\}' % re.escape(host), clock)
         if named and not _CLOCK.search(event) and not text[end:].partition(b"\n")[0].strip():
             lines += 1 + text.count(b"\n", begin, end)
@@ -137,7 +139,7 @@ def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) 
         return [(start, len(data), "")]
     found = find_marked(delimiter, data, start, len(data), at)
     labels = found.groups.get("trace", np.zeros((len(found.spans), 2), np.int64)).tolist()
-    names = ["", *(found.text[begin:end].decode("utf-8", "replace") for begin, end in labels)]
+    names = ["", *(str(found.text[begin:end], "utf-8", "replace") for begin, end in labels)]
     starts, ends = [start, *found.spans[:, 1].tolist()], [*found.spans[:, 0].tolist(), len(data)]
     return list(zip(starts, ends, names, strict=True))
 
@@ -150,9 +152,7 @@ def _trace(
     groups = {key: texts_at(data, spans) for key, spans in found.groups.items() if key != "clock"}
     clocks = read_clocks(data, where)
     hosts = groups.pop("host")
-    good = _usable(
-        hosts, clocks, lines, lambda row: data[where[row, 0] : where[row, 1]].decode("utf-8", "replace"), rejects
-    )
+    good = _usable(hosts, clocks, lines, lambda row: found.of("clock", row).decode("utf-8", "replace"), rejects)
     rows = np.flatnonzero(good)
     ordered = in_order(hosts.take(rows), clocks.take(rows))
     columns: dict[str, AnyColumn] = {"name": groups.pop("event").take(rows)}

@@ -61,6 +61,13 @@ def read_binary(path: Path) -> bytes:
     return _gunzip(data, path) if data.startswith(b"\x1f\x8b") else data
 
 
+def offsets_of(byte: bytes, data: bytes | memoryview) -> NDArray[np.int64]:
+    """Where a byte stands in a text, ascending. O(bytes), in pieces that fit the processor's cache."""
+    text, piece = np.frombuffer(data, np.uint8), 1 << 18
+    starts = range(0, len(text) + 1, piece)
+    return np.concatenate([at + np.flatnonzero(text[at : at + piece] == byte[0]) for at in starts])
+
+
 def as_utf8(data: bytes, encoding: str = "") -> bytes:
     """A text in the encoding that is declared, or that its first bytes tell, as UTF-8 without a byte-order mark."""
     marked = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
+from tracekit.sets import order_by
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
 
@@ -50,7 +51,7 @@ class Clocks:
         return Clocks(self.names, new[self.row[kept]], self.name[kept], self.value[kept], self.bad[rows])
 
 
-def read_clocks(data: bytes, spans: Int64, kernel: Kernels | None = None) -> Clocks:
+def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
     """The clocks at the spans of a text, each a JSON object of whole numbers, its quotes perhaps escaped. O(bytes).
 
     kernel: kernels/json_clocks.py, interpreted or compiled; None: as the work is.
@@ -71,11 +72,11 @@ def read_clocks(data: bytes, spans: Int64, kernel: Kernels | None = None) -> Clo
     return _unusual(clocks, data, spans) if bad.any() else clocks
 
 
-def _decoded(data: bytes, start: int, end: int) -> str:
-    return data[start:end].decode("utf-8", "replace")
+def _decoded(data: bytes | memoryview, start: int, end: int) -> str:
+    return str(data[start:end], "utf-8", "replace")
 
 
-def _unusual(clocks: Clocks, data: bytes, spans: Int64) -> Clocks:
+def _unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Clocks:
     """Clocks that the kernel left over, read by a complete parser."""
     codes = {name: code for code, name in enumerate(clocks.names)}
     rows, names, values = [clocks.row], [clocks.name], [clocks.value]
@@ -87,7 +88,7 @@ def _unusual(clocks: Clocks, data: bytes, spans: Int64) -> Clocks:
             names.append(np.array([codes.setdefault(name, len(codes)) for name in entries], np.int64))
             values.append(np.array(list(entries.values()), np.int64))
     row_of = np.concatenate(rows)
-    order = np.argsort(row_of, kind="stable")
+    order = order_by(row_of)
     return Clocks(list(codes), row_of[order], np.concatenate(names)[order], np.concatenate(values)[order], clocks.bad)
 
 
@@ -148,7 +149,7 @@ def _appeared(hosts: Column) -> list[str]:
 
 
 def _places(process: NDArray[np.int32], own: Int64) -> Int64:
-    order = np.lexsort((np.arange(len(own)), own, process))
+    order = order_by(process, own, np.arange(len(own)))
     starts = np.searchsorted(process[order], process[order])
     places = np.empty(len(own), np.int64)
     places[order] = np.arange(len(own)) - starts
@@ -158,7 +159,7 @@ def _places(process: NDArray[np.int32], own: Int64) -> Int64:
 def _dense(rows: int, clocks: Clocks, component: Int64) -> ListColumn:
     """Lists in order of processes, without zeros at their ends."""
     lengths = np.zeros(rows, np.int64)
-    nonzero = clocks.value != 0
+    nonzero = slice(None) if clocks.value.all() else clocks.value != 0
     np.maximum.at(lengths, clocks.row[nonzero], component[nonzero] + 1)
     offsets = np.concatenate([[0], np.cumsum(lengths)])
     if offsets[-1] > MOST_ENTRIES:

@@ -14,9 +14,8 @@ from uuid import UUID
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
-from tracekit.trace.columns import Column, numbers_of
+from tracekit.trace.columns import Column, matching
 
 PLAIN = r'^("[\w .:/+-]*"|(0|-?[1-9]\d*)|true|false|null|\[((0|-?[1-9]\d*)(,(0|-?[1-9]\d*))*)?\])$'
 """Texts of which one sees that they are canonical: text without escapes, whole numbers, lists of these."""
@@ -29,7 +28,7 @@ def canonical(column: Column) -> Column:
     """A column of JSON texts in which equal values have equal texts; a text that is no JSON stands for itself. O(n)."""
     if column.texts is None:
         return column
-    odd = np.flatnonzero(~numbers_of(pc.match_substring_regex(column.texts, PLAIN)))  # numpy itself would load pandas
+    odd = np.flatnonzero(~matching(column.texts, PLAIN))
     if not len(odd):
         return column
     texts = column.texts.to_pylist()

@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
 from tracekit.history.operations import Bool, Int64
+from tracekit.sets import order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import from_arrow, numbers_of
@@ -85,9 +86,9 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
     outcome = pc.if_else(refused, "fail", outcome)
 
     # Rows 0 to n are invocations, n to 2n completions. At one moment, an earlier operation ends before a later begins.
-    rank = np.argsort(np.lexsort((end, ~ended, start)))
+    rank = np.argsort(order_by(start, ~ended, end))
     time = np.concatenate([start, end])
-    rows = np.lexsort((np.tile(rank, 2), time))
+    rows = order_by(time, np.tile(rank, 2))
     rows = rows[(rows < n) | (ended | _among(outcome, ["fail"]))[rows % n]]
     op = rows % n
     events = {

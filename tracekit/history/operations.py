@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import IntEnum
 from functools import cached_property
 from typing import Any
@@ -12,7 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.history.canonical import canonical
-from tracekit.sets import difference, unique
+from tracekit.immutable import immutable, immutable_value
+from tracekit.order.program import ProgramOrder
+from tracekit.sets import difference, factorize, order_by, unique
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
@@ -36,7 +38,7 @@ class Outcome(IntEnum):
     INFO = 2
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Problem:
     """Rows that do not fit into a history: how many, and the first few of them."""
 
@@ -44,7 +46,7 @@ class Problem:
     rows: tuple[int, ...]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class RealTime:
     """What the real-time order of a history rests on.
 
@@ -62,7 +64,7 @@ class RealTime:
     skew_ns: int | None = 0
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Operations:
     """The history of a trace, one entry an operation, in the order of the first recorded row of each.
 
@@ -98,7 +100,7 @@ class Operations:
     def __len__(self) -> int:
         return len(self.process)
 
-    @property
+    @cached_property
     def row(self) -> Int64:
         """Shape (m,): the invocation's row, or the completion's where there is no invocation."""
         return np.where(self.invoke >= 0, self.invoke, self.completion)
@@ -112,33 +114,26 @@ class Operations:
 def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]:
     if column is None or not n:
         return np.zeros(n, np.int64), [None]
-    present, values = column.present, column.values.astype(np.int64)
-    if not present.any():
-        return np.zeros(n, np.int64), [None]
-    low, high = int(values[present].min()), int(values[present].max())
-    if high - low < 4 * n + 1000:  # a table: sorting a million keys costs more than all that is done with them
-        code = np.where(present, values - low, high - low + 1)
-        used = np.flatnonzero(np.bincount(code, minlength=high - low + 2)[:-1])
-        table = np.full(high - low + 2, len(used))
-        table[used] = np.arange(len(used))
-        key, distinct = table[code], used + low
-    else:
-        distinct, of = np.unique(values[present], return_inverse=True)
-        key = np.full(n, len(distinct))
-        key[present] = of
-    names = column.texts.take(distinct).to_pylist() if column.texts is not None else [*distinct.tolist()]
+    present = column.present
+    distinct, of = factorize(column.values[present])
+    key = np.full(n, len(distinct))
+    key[present] = of
+    names = distinct.tolist()
+    if column.texts is not None:
+        texts = column.texts.to_pylist()
+        names = [texts[code] for code in names]
     return key, names if present.all() else [*names, None]
 
 
-def operations_of(trace: Trace) -> Operations:
+def operations_of(trace: Trace, program: ProgramOrder | None = None) -> Operations:
     """Joins invocations to completions: by process and `op` where op is recorded, else by program order. O(n log n).
 
     In program order a completion belongs to the invocation right before it at its process. A process that invokes again
     while an operation is open leaves unclear whose the next completion is; its operations from there on are doubtful,
-    unless `op` tells them apart.
+    unless `op` tells them apart. program: that of the trace, if the caller has it.
     """
-    rows = _client_rows(trace)
-    ordered, start_of_group, with_op = _grouped(trace, rows)
+    rows = (program or ProgramOrder.of(trace)).rows
+    ordered, start_of_group, with_op = _grouped(trace, rows[_of_clients(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
     previous_invoke = np.zeros(len(ordered), np.bool_)
     previous_invoke[1:] = is_invoke[:-1]
@@ -157,40 +152,28 @@ def operations_of(trace: Trace) -> Operations:
     _note(problems, "invocation while an operation of the process is open", ordered[again & ~with_op])
     begins = is_invoke | (~answers & ~duplicate)
     places = np.flatnonzero(begins)
-    answered = np.zeros(len(places), np.bool_)
-    following = places + 1
-    inside = following < len(ordered)
-    answered[inside] = is_invoke[places[inside]] & answers[following[inside]]
-    invoke = np.where(is_invoke[places], ordered[places], -1)
-    completion = np.where(is_invoke[places], -1, ordered[places])
-    completion[answered] = ordered[following[answered]]
+    places = places[order_by(ordered[places])]
+    invoked, answered = is_invoke[places], np.append(answers[1:], False)[places]
+    invoke = np.where(invoked, ordered[places], -1)
+    completion = np.where(invoked & ~answered, -1, ordered[places + answered])
     doubtful = _unclear(start_of_group, with_op, again, duplicate | first_answers)[places]
-    by_row = np.argsort(np.where(invoke >= 0, invoke, completion), kind="stable")
-    return _operations(trace, invoke[by_row], completion[by_row], doubtful[by_row], problems)
+    return _operations(trace, invoke, completion, doubtful, problems)
 
 
-def _client_rows(trace: Trace) -> Int64:
-    client = (trace.kind >= Kind.INVOKE) & (trace.kind <= Kind.INFO)
+def _of_clients(trace: Trace) -> Bool:
+    client = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     nemesis = trace.process_code(NEMESIS)
-    return np.flatnonzero(client & (trace.process != nemesis) if nemesis >= 0 else client)
+    return client & (trace.process != nemesis) if nemesis >= 0 else client
 
 
 def _grouped(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
-    """Rows by process, then op, then program order; where groups start; which rows have an op."""
-    process = trace.process[rows]
-    # Sixteen-bit keys sort by radix, several times faster.
-    narrow = process.astype(np.uint16) if len(trace.processes) < 2**16 else process
-    rows = rows[np.argsort(narrow, kind="stable")]
-    process, seq = trace.process[rows], trace.seq[rows]
-    if bool(((process[1:] == process[:-1]) & (seq[1:] < seq[:-1])).any()):
-        rows = rows[np.lexsort((seq, process))]
-        process = trace.process[rows]
-    op = trace.get("op")
-    with_op = np.zeros(len(rows), np.bool_) if op is None else op.present[rows]
+    """Rows in program order, sorted by op within each process; where groups start; which rows have an op."""
+    process, op = trace.process[rows], trace.get("op")
+    with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
     number = np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
     same = process[1:] == process[:-1]
     if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
-        order = np.lexsort((number, with_op, process))
+        order = order_by(process, with_op, number)
         rows, process, number, with_op = rows[order], process[order], number[order], with_op[order]
     first = np.ones(len(rows), np.bool_)
     first[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
@@ -203,13 +186,15 @@ def _same_call(trace: Trace, ordered: Int64) -> Bool:
     for name in ("f", "key"):
         column = trace.get(name)
         if column is not None and len(ordered):
-            values, present = column.values[ordered], column.present[ordered]
+            values, present = column.values[ordered], column.has(ordered)
             same[1:] &= (values[1:] == values[:-1]) | ~present[1:] | ~present[:-1]
     return same
 
 
 def _unclear(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
     """With op, a group with a second row of a kind; without, a process's rows from its first overlap on."""
+    if not (again | duplicate).any():
+        return again
     group = np.cumsum(first) - 1
     groups = int(group[-1]) + 1 if len(group) else 0
     bad = np.zeros(groups, np.bool_)
@@ -270,12 +255,12 @@ def _operations(
 
 def _taken(column: Column, rows: Int64) -> Column:
     """The column at rows, absent at row -1."""
-    return Column(column.values[rows], column.present[rows] & (rows >= 0), column.texts)
+    return Column(column.values[rows], column.has(rows) & (rows >= 0), column.texts)
 
 
 def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
     """The column at the invocations, where it is absent there at the completions."""
-    first = (invoke >= 0) & column.present[invoke]
+    first = (invoke >= 0) & column.has(invoke)
     return _taken(column, np.where(first, invoke, completion))
 
 
@@ -289,7 +274,7 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     never = np.iinfo(np.int64).max
     begun = trace.seq[operations.row]  # an answer stands for an invocation that nobody recorded
     answered = np.where(completion >= 0, trace.seq[completion], never)
-    order = np.lexsort((begun, process)) if n else np.empty(0, np.int64)
+    order = order_by(process, begun) if n else np.empty(0, np.int64)
     p, b, a = process[order], begun[order], answered[order]
     overlaps = np.zeros(n, np.bool_)
     # Any overlap at all shows between neighbours; only then is the latest answer so far worth the loop.
@@ -310,7 +295,7 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     """
     n = len(operations)
     found = np.zeros(n, np.bool_)
-    order = np.lexsort((trace.seq[operations.row], operations.process)) if n else np.empty(0, np.int64)
+    order = order_by(operations.process, trace.seq[operations.row]) if n else np.empty(0, np.int64)
     process, start, end = operations.process[order], operations.start[order], operations.end[order]
     begun = np.where(start == BEGINNING, np.where(end == NEVER, BEGINNING, end), start)
     over = np.where(end == NEVER, begun, np.maximum(begun, end))
@@ -328,9 +313,8 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
 def _moments(trace: Trace, rows: Int64) -> tuple[RealTime, Int64, Bool | None]:
     """What real time is, the moment of every row of the trace, and which rows have one (None: all that matter)."""
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
-    recorded = [(name, column) for name, column in candidates if column is not None and column.present[rows].any()]
-    clients = np.zeros(0, np.int64) if not recorded else _client_rows(trace)
-    whole = [entry for entry in recorded if entry[1] is not None and entry[1].present[clients].all()]
+    recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
+    whole = [(name, column) for name, column in recorded if column.present[_of_clients(trace)].all()]
     if not recorded:
         text = "real time: file order (assumed: one recorder)"
         return RealTime(None, text, assumed=True), np.arange(len(trace), dtype=np.int64), None

@@ -17,6 +17,7 @@ from tracekit.formats.text import as_int, shorten
 from tracekit.history.models import parse_model
 from tracekit.history.models.jepsen import Workload, workload_named
 from tracekit.history.operations import Outcome, operations_of
+from tracekit.sets import order_by
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import Column, from_values
 from tracekit.trace.schema import Kind
@@ -85,7 +86,7 @@ def _foreign(trace: Trace, row: int, workload: Workload) -> TracekitError:
 def _calls(trace: Trace) -> list[Call]:
     """In the order in which they began."""
     operations, calls = operations_of(trace), []
-    for at in np.argsort(operations.start, kind="stable").tolist():
+    for at in order_by(operations.start).tolist():
         rows = [int(row) for row in (operations.invoke[at], operations.completion[at]) if row >= 0]
         outcome, f = Outcome(operations.outcome[at]), operations.f.at(at) if operations.f else ""
         argument, answer = (_parsed(trace.get("value"), row) for row in (rows[0], rows[-1]))
@@ -225,7 +226,7 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
 
 def _one_by_one(trace: Trace, txns: Mapping[int, list[Steps]]) -> Trace:
     """With some rows replaced by any number of committed transactions. Gaps in `seq` stay."""
-    order, gaps = np.lexsort((trace.seq, trace.process)), trace.seq.copy()
+    order, gaps = order_by(trace.process, trace.seq), trace.seq.copy()
     gaps[order] -= file_order(trace.process[order], len(trace.processes))
     rows = [(row, steps) for row in order.tolist() for steps in txns.get(row, [None])]
     longer = replace(trace, seq=gaps).select(np.array([row for row, _ in rows], np.int64))

@@ -14,14 +14,13 @@ Open writes
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import Operations, Outcome, overlapping
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.trace import Trace
 
 Int32 = NDArray[np.int32]
@@ -46,7 +45,7 @@ MEMORIES = frozenset({"register", "cas-register", "kv"})
 """Names of the models whose objects are such registers."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Sessions:
     """Reads that were answered and writes that may have happened, session after session in program order.
 
@@ -119,7 +118,7 @@ def sessions_of(
     known = ~operations.doubtful[a.operation] & (a.effect != COMPUTED)
     seen = known & answered & (a.equals != ANY)
     if unread is not None:
-        seen &= ~np.isin(a.operation, unread)
+        seen &= ~isin(a.operation, unread)
     reads, writes = np.flatnonzero(seen), np.flatnonzero(known & assigns)
     part = np.sort(np.concatenate([2 * reads, 2 * writes + 1]), kind="stable")
     part, starts, process = _in_program_order(trace, operations, a.operation[part >> 1], part)
@@ -182,7 +181,7 @@ def _in_program_order(trace: Trace, operations: Operations, of: Int64, part: Int
     order = np.argsort(narrow, kind="stable")
     seq, ordered = trace.seq[row[order]], process[order]
     if bool(((ordered[1:] == ordered[:-1]) & (seq[1:] < seq[:-1])).any()):
-        order = np.lexsort((trace.seq[row], process))
+        order = order_by(process, trace.seq[row])
         ordered = process[order]
     begins = np.flatnonzero(np.diff(ordered, prepend=-1))
     return part[order], np.append(begins, len(part)), ordered[begins].astype(np.int32)
@@ -217,7 +216,7 @@ def _writers(key: Int64, value: Int64, reads: Int64, writes: Int64) -> tuple[Int
             found[(found >= 0) & (key[np.maximum(found, 0)] != key[reads])] = -1
             return found, np.zeros(len(reads), np.bool_)
     code = key[writes] * values + value[writes]
-    order = np.argsort(code, kind="stable")
+    order = order_by(code)
     code, wanted = code[order], key[reads] * values + value[reads]
     low = np.searchsorted(code, wanted)
     at = np.minimum(low, len(code) - 1)
@@ -239,5 +238,5 @@ def _looked_for(key: Int64, value: Int64, write: Bool) -> Bool:
         few = np.flatnonzero(looked & write)
     else:
         few = np.flatnonzero(write)
-    looked[few] = np.isin(key[few] * values + value[few], unique(key[reads] * values + value[reads]))
+    looked[few] = isin(key[few] * values + value[few], unique(key[reads] * values + value[reads]))
     return looked

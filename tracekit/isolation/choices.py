@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
+from tracekit.immutable import immutable
 from tracekit.isolation.relations import Edges
+from tracekit.sets import order_by
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Choices:
     """Each choice has options, of which it needs some; an option is one edge, or two that hold together.
 
@@ -56,7 +57,7 @@ class Choices:
 
     def best(self, cost: Int64) -> Bool:
         """Shape (options,): the cheapest ones of each choice, as many as it needs; of equals the first."""
-        order = np.lexsort((cost, self.choice))
+        order = order_by(self.choice, cost)
         choice, chosen = self.choice[order], np.zeros(len(order), np.bool_)
         chosen[order] = np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
         return chosen

@@ -10,6 +10,7 @@ from tracekit.checks.answers import Bool, Int64
 from tracekit.isolation.initial import before_changes
 from tracekit.isolation.relations import NONE, Anomalies, final, own_last, turns
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.sets import factorize, isin, order_by
 
 LARGEST = 2**40
 """Of amounts, so that no sum overflows."""
@@ -27,13 +28,13 @@ class Counters:
 
     def __init__(self, txns: Transactions, steps: Steps) -> None:
         initial = NIL if txns.began_with is None else txns.began_with
-        codes, of = np.unique(np.append(steps.value, initial), return_inverse=True)
+        codes, of = factorize(np.append(steps.value, initial))
         numbers = np.array([_amount(txns, code) for code in codes.tolist()])[of]
         self.initial, numbers = int(numbers[-1]), numbers[:-1]
         numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
         wrong = (numbers == LARGEST) | (self.initial == LARGEST)
         txns.set_aside(steps.txn[wrong], "with a value of a counter that is no whole number below 2^40")
-        steps = replace(steps, value=numbers)[~np.isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
+        steps = replace(steps, value=numbers)[~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
         read, written = steps.f == F.READ, own_last(steps, steps.f == F.WRITE)
         own = sums(np.where(read, 0, steps.value), np.maximum(written, turns(steps)))
         changes = replace(steps, value=own, f=np.where(written == NONE, F.INCREMENT, F.WRITE))[~read]
@@ -50,7 +51,7 @@ class Counters:
 
     def _preloaded(self, txns: Transactions) -> Bool:
         """Reads of counters that nobody had set, and whose first read no increments from 0 explain."""
-        first = self.reads[np.argsort(txns.end[self.reads.txn], kind="stable")].first("key")
+        first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
         read, change = first.joined(self.changes, "key")
         changes, reader = self.changes[change], first.txn[read]
         begun = (txns.start[changes.txn] <= txns.committed_by[reader]) & (changes.txn != reader)
@@ -59,7 +60,7 @@ class Counters:
             for amount in (np.minimum(changes.value, 0), np.maximum(changes.value, 0), changes.f == F.WRITE)
         )
         strange = ((first.value < low) | (first.value > high)) & before_changes(txns, first, changes)
-        return np.isin(self.reads.key, first.key[(sets == 0) & (strange | txns.began_anyhow)])
+        return isin(self.reads.key, first.key[(sets == 0) & (strange | txns.began_anyhow)])
 
 
 def sums(amounts: Int64, since: Int64) -> Int64:

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
+from tracekit.immutable import immutable
 from tracekit.isolation.graph import Decision, Graph, likely_order, places
 from tracekit.isolation.relations import NONE, Edges, Kind, edges
 from tracekit.isolation.transactions import Transactions
 from tracekit.isolation.versions import Versions
+from tracekit.sets import isin, order_by
 
 ORDERS = ((), (Kind.SESSION,), (Kind.REALTIME,), (Kind.SESSION, Kind.REALTIME))
 """What a cycle may use beside reads and writes. The less it needs, the more levels it rules out."""
@@ -23,7 +25,7 @@ GROUNDED = 6
 """Inferred edges whose grounds are sought."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Cycle:
     """Edges of which each leaves where the one before it arrives.
 
@@ -55,13 +57,13 @@ def shortest(versions: Versions, decision: Decision, told: Int64) -> list[Cycle]
     """Of each kind the cycle with the fewest dependencies. told: reads whose anomaly is known by a better name."""
     txns, graph, best = versions.txns, decision.graph, dict[str, tuple[tuple[int, ...], Int64]]()
     tangled = (graph.tangle != NONE)[: len(graph.edges)]
-    tangled &= (graph.edges.kind != Kind.RW) | ~np.isin(graph.edges.at, told)
-    tangled[decision.inferred :] &= ~np.isin(graph.edges.via[decision.inferred :], told)
+    tangled &= (graph.edges.kind != Kind.RW) | ~isin(graph.edges.at, told)
+    tangled[decision.inferred :] &= ~isin(graph.edges.via[decision.inferred :], told)
     place = np.append(places(likely_order(txns)), np.zeros(graph.nodes.moments, np.int64))
     for rank, orders in enumerate(ORDERS):
-        if not np.isin(orders, graph.edges.kind[tangled]).all():
+        if not isin(orders, graph.edges.kind[tangled]).all():
             continue
-        allowed = tangled & ((graph.edges.kind <= Kind.RW) | np.isin(graph.edges.kind, orders))
+        allowed = tangled & ((graph.edges.kind <= Kind.RW) | isin(graph.edges.kind, orders))
         for cycle in _candidates(graph, allowed, place):
             found = graph.edges[cycle]
             kind, inferred = kind_of(versions, found), int((cycle >= decision.inferred).sum())
@@ -78,7 +80,7 @@ def _repeats(cycle: Cycle, other: Cycle) -> bool:
     """Whether a cycle is a longer way to blame the same reads. One stale read makes cycles of every kind."""
     mine, theirs = (one.edges.at[one.edges.kind == Kind.RW] for one in (cycle, other))
     longer = len(cycle.edges) + len(cycle.grounds) > len(other.edges) + len(other.grounds)
-    return (longer or not cycle.evident) and len(theirs) > 0 and bool(np.isin(theirs, mine).all())
+    return (longer or not cycle.evident) and len(theirs) > 0 and bool(isin(theirs, mine).all())
 
 
 def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
@@ -88,7 +90,7 @@ def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
         number = np.flatnonzero(allowed & ((graph.edges.kind <= most) | (graph.edges.kind > Kind.RW)))
         part = Graph(replace(graph.nodes, split=split), found := graph.edges[number], graph.budget)
         through = np.flatnonzero((part.tangle[: len(found)] != NONE) & (found.kind == most))
-        through = through[np.argsort(place[found.head[through]] - place[found.tail[through]], kind="stable")][:TRIED]
+        through = through[order_by(place[found.head[through]] - place[found.tail[through]])][:TRIED]
         for cycle in part.cycles(through, _counted(part), effort=1_000_000 + 2 * len(found)):
             yield _simple(graph.edges, number[cycle])
 

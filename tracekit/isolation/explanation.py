@@ -15,7 +15,7 @@ from tracekit.isolation.relations import NONE, Edges, Kind
 from tracekit.isolation.transactions import F, Transactions
 from tracekit.isolation.versions import Versions
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.words import count, listed
 
 STEPS = 20
@@ -65,7 +65,7 @@ class _Story:
         self.txns, self.steps = txns, steps
         last_mentions = reversed(dict.fromkeys(reversed([int(txn) for txn in shown])))
         self.names = {txn: f"T{number}" for number, txn in enumerate(last_mentions, 1)}
-        self.whole = np.isin(txns.steps.txn, list(self.names)).sum() <= STEPS
+        self.whole = isin(txns.steps.txn, list(self.names)).sum() <= STEPS
 
     def who(self, step: int) -> str:
         txn = int(self.txns.steps.txn[step])
@@ -77,7 +77,7 @@ class _Story:
     def lines(self, txn: int) -> list[tuple[str, bool]]:
         """What a transaction did, and whether it matters."""
         steps = np.flatnonzero(self.txns.steps.txn == txn)
-        shown = steps if self.whole or len(steps) <= 2 else steps[np.isin(steps, self.steps)][: STEPS // 2]
+        shown = steps if self.whole or len(steps) <= 2 else steps[isin(steps, self.steps)][: STEPS // 2]
         rest = (
             [(count(len(steps) - len(shown), "other step" if len(shown) else "step"), False)]
             if len(shown) < len(steps)
@@ -113,7 +113,7 @@ class _Story:
         ]
         ties: dict[tuple[int, int, str], dict[str, Any]] = {}
         for found, lead in ((cycle.edges, ""), (cycle.grounds, "This rests on ")) if cycle else ():
-            for edge in (found[row] for row in np.flatnonzero(np.isin([found.tail, found.head], list(lines)).all(0))):
+            for edge in (found[row] for row in np.flatnonzero(isin([found.tail, found.head], list(lines)).all(0))):
                 tail, head, text = int(edge.tail), int(edge.head), lead + self.sentence(edge)
                 ends = {"from": txns.event(tail), "to": txns.event(head)}
                 kind = Kind(int(edge.kind)).name.lower()
@@ -128,7 +128,7 @@ class _Story:
 def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation:
     """One of `SENTENCES`, by the step that is wrong and the one that shows it."""
     steps = np.array([at if other == NONE else other, at])
-    same_key = np.flatnonzero(np.isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at]))
+    same_key = np.flatnonzero(isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at]))
     story = _Story(txns, txns.steps.txn[steps], np.append(steps, same_key))
     did, also = txns.describe(at, steps[0]), txns.describe(steps[0], at)
     sentence = SENTENCES[anomaly]
@@ -146,7 +146,7 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     reads = unique(np.where(cycle.edges.kind == Kind.RW, cycle.edges.at, cycle.edges.to))
     if guessed and len(reads) == 1:  # one read would have to see a write and to miss it
         return of_conflict(txns, reads)
-    last = np.lexsort((txns.end[cycle.edges.tail], cycle.edges.kind == Kind.RW))[-1]
+    last = order_by(cycle.edges.kind == Kind.RW, txns.end[cycle.edges.tail])[-1]
     ring = cycle.edges[np.roll(np.arange(len(cycle.edges)), -last - 1)]
     cycle, every = Cycle(ring, cycle.grounds[: TRANSACTIONS // 3], cycle.evident), ring + cycle.grounds
     members = np.delete(ring.tail, slice(TRANSACTIONS // 2, max(len(ring) - TRANSACTIONS // 2, 0)))
@@ -174,9 +174,9 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
 def of_conflict(txns: Transactions, steps: Int64) -> Violation:
     """Steps that no order explains together, with transactions that change their keys."""
     shown = steps[: TRANSACTIONS // 2]
-    changes = np.isin(txns.steps.key, txns.steps.key[shown]) & (txns.steps.f != F.READ) & ~txns.failed[txns.steps.txn]
+    changes = isin(txns.steps.key, txns.steps.key[shown]) & (txns.steps.f != F.READ) & ~txns.failed[txns.steps.txn]
     nearest = np.flatnonzero(changes)
-    nearest = np.sort(nearest[np.argsort(np.abs(nearest - shown[0]), kind="stable")][: TRANSACTIONS // 3])
+    nearest = np.sort(nearest[order_by(np.abs(nearest - shown[0]))][: TRANSACTIONS // 3])
     story = _Story(txns, txns.steps.txn[np.append(nearest, shown)], np.append(nearest, shown))
     told = [story.did(step) for step in shown[:4].tolist()] + [count(len(steps) - 4, "more step")] * (len(steps) > 4)
     summary = f"No order of the transactions explains that {listed(told)}. Each order fails in a way of its own, so no "

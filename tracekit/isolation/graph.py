@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 
 import numpy as np
@@ -10,9 +9,11 @@ import numpy as np
 from tracekit.checks.answers import Bool, Int64
 from tracekit.execution import STEPS, Budget
 from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.immutable import immutable, immutable_value
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.transactions import Transactions
 from tracekit.kernels.engine import kernels
+from tracekit.sets import order_by
 
 AN_EDGE = 16
 """Edges that a kernel follows in one step of a budget."""
@@ -20,7 +21,7 @@ A_CALL = 2_000
 """Steps that it takes to set up any work on a graph."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Nodes:
     """The nodes of a graph: transactions (the initial one included), then moments of real time, then commits.
 
@@ -86,7 +87,7 @@ class Graph:
         """Which other edges would close a cycle, as far as the budget lasts. order: one that `sorted` gave."""
         target, source = (places(order)[end] for end in self.nodes.ends(others))
         asked = np.flatnonzero(source < target)
-        asked = asked[np.argsort(source[asked], kind="stable")]
+        asked = asked[order_by(source[asked])]
         found, reached = np.zeros(len(others), np.bool_), np.zeros(len(asked), np.bool_)
         limit = int(min(max(self.budget.left, 1) * STEPS * AN_EDGE, 2**62))
         steps = self._run.reachability(*self.forward, order, source[asked], target[asked], limit, reached)
@@ -139,7 +140,7 @@ def likely_order(txns: Transactions) -> Int64:
         moment = np.where(txns.ok, turn / sizes[operations.process], 1)
     else:
         moment = txns.end
-    return np.append(txns.initial, np.argsort(moment, kind="stable"))
+    return np.append(txns.initial, order_by(moment))
 
 
 def reads_from(txns: Transactions, reads: Reads) -> Edges:
@@ -162,7 +163,7 @@ def real_time(txns: Transactions) -> tuple[Edges, int]:
     The ends form a chain of nodes, so that there are at most three edges for each transaction.
     """
     ended = np.flatnonzero(txns.committed_by != NEVER)
-    ended = ended[np.argsort(txns.committed_by[ended], kind="stable")]
+    ended = ended[order_by(txns.committed_by[ended])]
     moment = txns.initial + 1 + np.arange(len(ended))
     before = np.searchsorted(txns.committed_by[ended], txns.start) - 1
     begun = np.flatnonzero((before >= 0) & ~txns.failed)
@@ -170,7 +171,7 @@ def real_time(txns: Transactions) -> tuple[Edges, int]:
     return edges(Kind.REALTIME, np.concatenate(tail), np.concatenate(head)), len(ended)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Decision:
     """What a method found: an order, a graph with a cycle, steps that exclude each other, or why none of these.
 

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.immutable import immutable
 from tracekit.isolation.relations import at_or, lookup
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 
 ADVICE = "--model rw-register:initial=VALUE or initial=any says how the store began"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Initial:
     """The values of registers at first.
 
@@ -41,8 +40,8 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
     values[elements] = NIL
     if txns.began_with is not None:
         return Initial(values)
-    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.began_anyhow | ~np.isin(steps.key, elements))]
-    reads = reads[np.argsort(txns.end[reads.txn], kind="stable")]
+    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.began_anyhow | ~isin(steps.key, elements))]
+    reads = reads[order_by(txns.end[reads.txn])]
     first = _first_reads(txns, reads, steps[steps.f == F.WRITE])
     seen = unique(first.value)
     if (seen == NIL).all():
@@ -50,7 +49,7 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
     if len(seen) > 1 and not txns.began_anyhow:
         txns.set_aside(first.txn[first.value != NIL], f"with a read of a value that nobody had written; {ADVICE}")
     if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # a scan may have seen that a key was absent
-        earliest = reads[np.isin(reads.value, (NIL, seen[0])) & ~np.isin(reads.key, elements)].first("key")
+        earliest = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
     what = f"value: {txns.values.text(seen[0])}, which was" if len(seen) == 1 else "values: those that were"
@@ -71,7 +70,7 @@ def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:
             shows = early & premature
         if len(unique(reads.value[shows])) > 1:
             shows |= unwritten
-    return reads[shows][np.lexsort((reads.value[shows] != NIL, ~unwritten[shows]))].first("key")
+    return reads[shows][order_by(~unwritten[shows], reads.value[shows] != NIL)].first("key")
 
 
 def _first_written(txns: Transactions, reads: Steps, writes: Steps) -> Int64:
@@ -83,7 +82,7 @@ def _first_written(txns: Transactions, reads: Steps, writes: Steps) -> Int64:
         write, read = writes.joined(looked, "txn", "key", "value")
         restored = write[looked.at[read] <= writes.at[write]]
         writes = writes[np.delete(np.arange(len(writes)), restored)]  # who wrote what it had read did not bring it in
-    writes = writes[np.argsort(began[writes.txn], kind="stable")]
+    writes = writes[order_by(began[writes.txn])]
     return at_or(began[writes.txn], lookup(txns.pairs(writes), txns.pairs(reads))[0], NEVER)
 
 

@@ -25,7 +25,7 @@ from tracekit.isolation.relations import (
     turns,
 )
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.columns import numbers_of
 
 _MEMBER = r'(-?\d+|"[^",\\]*")'
@@ -65,7 +65,7 @@ class Lists:
         txns.set_aside(steps.txn[other], "with another change of a list than append")
         shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[")[steps.value]
         txns.set_aside(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")
-        return steps[~shapeless & ~np.isin(steps.key, steps.key[twice | other]) & ~(appended & ~lasts & (times > 0))]
+        return steps[~shapeless & ~isin(steps.key, steps.key[twice | other]) & ~(appended & ~lasts & (times > 0))]
 
     def _committed(self, lists: Steps) -> tuple[Int64, Int64]:
         """The elements of lists as pairs (list, append), without those that nobody appended, or who did aborted."""
@@ -81,7 +81,7 @@ class Lists:
 
     def _find_order(self, lists: Steps, owner: Int64, append: Int64) -> None:
         self._length = length = np.bincount(owner, minlength=len(lists))
-        begin, by_length = np.cumsum(length) - length, np.argsort(length, kind="stable")
+        begin, by_length = np.cumsum(length) - length, order_by(length)
         longest = np.full(len(self.txns.keys), NONE)
         longest[lists.key[by_length]] = by_length
         model = longest[lists.key]
@@ -91,7 +91,7 @@ class Lists:
         self._shown_by = at_or(lists.at, longest)
         self._anomalies["duplicate-elements"] = Anomalies(self._shown_by[twice.key], twice.at)
         self._anomalies["incompatible-order"] = Anomalies(lists.at[model[differs]], lists.at[differs])
-        self._ordered = ~np.isin(np.arange(len(longest)), np.append(lists.key[differs], twice.key))
+        self._ordered = ~isin(np.arange(len(longest)), np.append(lists.key[differs], twice.key))
         self._chosen = chosen[self._ordered[self._appends.key[chosen]]]
         self.order = self._appends[self._chosen]
         self._place = np.full(len(self._appends), len(self.order))  # what nobody read comes after all that was read
@@ -126,7 +126,7 @@ class Lists:
     def _versions(self) -> Edges:
         order, appends = self.order, self._appends
         found = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])[np.diff(order.key) == 0]
-        unread = appends[(self._place == len(order)) & ~self.txns.failed[appends.txn] & np.isin(appends.key, order.key)]
+        unread = appends[(self._place == len(order)) & ~self.txns.failed[appends.txn] & isin(appends.key, order.key)]
         last = order[np.searchsorted(order.key, unread.key, "right") - 1]
         found += between(Kind.WW, last, unread, self._shown_by[unread.key])
         return found[found.tail != found.head]
@@ -153,5 +153,5 @@ def _elements(txns: Transactions, lists: Int64) -> tuple[Int64, Int64]:
     if not others:
         return owner, code
     owner, code = np.append(np.stack([owner, code]), np.array(others).T, axis=1)
-    order = np.argsort(owner, kind="stable")
+    order = order_by(owner)
     return owner[order], code[order]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 from enum import IntEnum
 from typing import Any
 
@@ -10,13 +10,15 @@ import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.facts import Facts
+from tracekit.immutable import immutable
 from tracekit.isolation.transactions import Steps
+from tracekit.sets import order_by
 
 NONE = -1
 """No step; as a read's writer: it is open which of several it was."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Reads(Facts):
     """Reads of what others wrote. writer: that transaction, the initial one, or `NONE`; source: its step."""
 
@@ -38,7 +40,7 @@ class Kind(IntEnum):
     WW, WR, RW, SESSION, REALTIME = range(5)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Edges(Facts):
     """Dependencies: `tail` comes before `head`, because of their steps `at` and `to`.
 
@@ -65,14 +67,14 @@ def between(kind: Kind, first: Steps | Reads, second: Steps | Reads, via: Any = 
     return edges(kind, first.txn, second.txn, first.at, second.at, via)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Anomalies(Facts):
     """Steps that are wrong whatever the order of transactions; other: a step that shows it, or `NONE`."""
 
     other: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Inferred:
     """What the steps on one type of object show. order: of versions; anomalies: by name."""
 
@@ -102,7 +104,7 @@ def final(steps: Steps) -> Bool:
 
 def lookup(table: Int64, wanted: Int64) -> tuple[Int64, Int64]:
     """Where each wanted number first stands in a table, or `NONE`; and how often it does. O(n log n)."""
-    order = np.argsort(table, kind="stable")
+    order = order_by(table)
     turn, (low, high) = np.argsort(wanted), np.empty((2, len(wanted)), np.int64)  # sorted searches stay in the cache
     low[turn], high[turn] = (np.searchsorted(table[order], wanted[turn], side) for side in ("left", "right"))
     return np.where(low < high, np.append(order, NONE)[low], NONE), high - low

@@ -17,6 +17,7 @@ import numpy as np
 from tracekit.checks.answers import Bool
 from tracekit.history.canonical import json_text
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.sets import isin
 
 MOST = 5_000_000
 """Reads that scans, or reads of sets, may become."""
@@ -43,7 +44,7 @@ def without_unknown(txns: Transactions, steps: Steps) -> Steps:
     unknown = steps.f == F.UNKNOWN
     if not unknown.any():
         return steps
-    return steps[~unknown & ~np.isin(steps.key, steps.key[unknown & ~txns.failed[steps.txn]])]
+    return steps[~unknown & ~isin(steps.key, steps.key[unknown & ~txns.failed[steps.txn]])]
 
 
 def expanded(txns: Transactions, steps: Steps, chosen: Bool, expand: Callable[..., Iterable[Step]]) -> Steps:
@@ -75,7 +76,7 @@ def _conditional(txns: Transactions, steps: Steps) -> Steps:
         old, new = (NIL, value) if f == F.INSERT else map(txns.values.code, _members(txns, value))
         return [(F.READ, key, old), (F.WRITE, key, new)]
 
-    return expanded(txns, steps, np.isin(steps.f, (F.INSERT, F.DELETE, F.CAS)), expand)
+    return expanded(txns, steps, isin(steps.f, (F.INSERT, F.DELETE, F.CAS)), expand)
 
 
 def _members(txns: Transactions, value: int) -> list[str]:
@@ -88,13 +89,11 @@ def _members(txns: Transactions, value: int) -> list[str]:
 def _sets(txns: Transactions, steps: Steps) -> Steps:
     """`add` is an increment at keys that are read as numbers."""
     numbers = (steps.f == F.READ) & txns.values.matching(r"^-?\d")[steps.value]
-    steps = replace(
-        steps, f=np.where((steps.f == F.ADD) & np.isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f)
-    )
+    steps = replace(steps, f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f))
     changes = steps[(steps.f == F.ADD) | (steps.f == F.REMOVE)]
-    mixed = np.isin(steps.key, changes.key) & ~np.isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))
+    mixed = isin(steps.key, changes.key) & ~isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))
     txns.set_aside(steps.txn[mixed], "with another change of a set than add or remove")
-    steps = replace(steps, f=np.where(np.isin(steps.key, steps.key[mixed]), F.UNKNOWN, steps.f))
+    steps = replace(steps, f=np.where(isin(steps.key, steps.key[mixed]), F.UNKNOWN, steps.f))
     elements: dict[int, dict[str, int]] = defaultdict(dict)
 
     def register(key: int, element: str) -> int:
@@ -112,4 +111,4 @@ def _sets(txns: Transactions, steps: Steps) -> Steps:
         return [(F.READ, element, there if element in found else NIL) for element in elements[key].values()]
 
     steps = expanded(txns, steps, (steps.f == F.ADD) | (steps.f == F.REMOVE), expand)
-    return expanded(txns, steps, (steps.f == F.READ) & np.isin(steps.key, changes.key), expand)
+    return expanded(txns, steps, (steps.f == F.READ) & isin(steps.key, changes.key), expand)

@@ -15,6 +15,7 @@ from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.rewriting import MOST, Step, TooMuchError, expanded
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.sets import isin
 
 
 def rows_found(txns: Transactions, steps: Steps) -> Steps:
@@ -75,7 +76,7 @@ class Scans:
         recorded = txns.steps[steps.at]
         element = (recorded.key != steps.key) & (recorded.f != F.SCAN)
         key = np.where(element, recorded.key, steps.key)
-        self._no_registers = set(key[element | ~np.isin(steps.f, (F.READ, F.WRITE))].tolist())
+        self._no_registers = set(key[element | ~isin(steps.f, (F.READ, F.WRITE))].tolist())
         keys = set(key.tolist())
         self._by_text = sorted((txns.keys.text(key), key) for key in keys)
         self._by_number = sorted((n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float))

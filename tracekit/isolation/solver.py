@@ -10,6 +10,7 @@ from tracekit.checks.answers import Int64
 from tracekit.isolation.choices import Choices
 from tracekit.isolation.graph import Graph, places
 from tracekit.isolation.relations import NONE
+from tracekit.sets import order_by
 
 CONFLICTS = 10_000
 """That the solver may meet between two looks at the budget."""
@@ -51,7 +52,7 @@ class Solver:
             option = int(choices.option[edge])
             of_option[option] = both = self._variables.id(("option", len(self._of_option) + option))
             self._demand(NONE, [-both, int(of_edge[edge])])
-        by_choice = of_option[np.argsort(choices.choice, kind="stable")]
+        by_choice = of_option[order_by(choices.choice)]
         options = np.split(by_choice, np.cumsum(np.bincount(choices.choice, minlength=len(choices))))
         for at, needed, some in zip(choices.at.tolist(), choices.needed.tolist(), options, strict=False):
             self._demand_several(at, some.tolist(), needed)

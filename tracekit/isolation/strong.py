@@ -18,7 +18,7 @@ from tracekit.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.isolation.replay import objections
 from tracekit.isolation.solver import Solver
 from tracekit.isolation.versions import Versions
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 from tracekit.words import count
 
 SUCCESSORS = 4
@@ -51,7 +51,7 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
     write, at = np.append(write, first), np.append(at, writes.at[first])
     version = writes.key[write] * (len(txns) + 1) + np.append(before, np.full(len(first), txns.initial))
-    by_version, read = np.argsort(version, kind="stable"), reads.key * (len(txns) + 1) + reads.writer
+    by_version, read = order_by(version), reads.key * (len(txns) + 1) + reads.writer
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
     read, later = spans(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]

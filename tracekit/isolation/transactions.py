@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from enum import IntEnum
 from functools import cached_property
 from typing import Any
@@ -19,7 +19,8 @@ from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.canonical import canonical, json_text
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import Trace
@@ -37,7 +38,7 @@ class F(IntEnum):
     READ, WRITE, APPEND, INCREMENT, ADD, REMOVE, INSERT, DELETE, CAS, SCAN = range(10)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps(Facts):
     """Micro-operations. at: the number of the recorded one; it rises within a transaction. key, value: codes."""
 
@@ -157,7 +158,7 @@ class Transactions:
         rows = np.append(operations.row[plain], self.row[plain])
         value, self.values = _encoded((items.get("value"), members), (trace.get("value"), rows), json=True)
         value, argument, answer = np.split(value, [len(txn), len(f)])
-        by_answer = np.isin(f[len(txn) :], (F.READ, F.SCAN)) | ((f[len(txn) :] == F.WRITE) & (argument == NIL))
+        by_answer = isin(f[len(txn) :], (F.READ, F.SCAN)) | ((f[len(txn) :] == F.WRITE) & (argument == NIL))
         refused = ~by_answer & (answer != argument) & self.values.matching("^false$")[answer]
         f[len(txn) :][refused] = F.UNKNOWN
         value = np.append(value, np.where(by_answer, answer, argument))
@@ -199,7 +200,7 @@ class Transactions:
         """Shape (n,): those that did not fail, of clients that run one transaction at a time."""
         operations = self.execution.operations
         tangled = operations.process[overlapping(self.execution.trace, operations)]
-        return np.where(self.failed, False, ~np.isin(operations.process, tangled))
+        return np.where(self.failed, False, ~isin(operations.process, tangled))
 
     @property
     def tangled(self) -> list[str]:
@@ -213,7 +214,7 @@ class Transactions:
     def by_session(self) -> Int64:
         """All transactions, client after client, in program order."""
         operations = self.execution.operations
-        return np.lexsort((self.execution.trace.seq[operations.row], operations.process))
+        return order_by(operations.process, self.execution.trace.seq[operations.row])
 
     def event(self, txn: int) -> str:
         """The public name of a transaction: ``c2:17``."""

@@ -20,7 +20,7 @@ from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, be
 from tracekit.isolation.rewriting import rewritten, without_unknown
 from tracekit.isolation.scans import Scans, rows_found
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 
 UNWRITTEN = ("thin-air-read", "garbage-read")
 """Anomalies that say: nobody wrote this."""
@@ -99,7 +99,7 @@ class Versions:
         again = len(writes.first("key", "value")) < len(writes)
         again |= bool((writes.value == self.initial.values[writes.key]).any())
         return not (
-            again or self.vague or self.initial.in_doubt or np.isin(steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any()
+            again or self.vague or self.initial.in_doubt or isin(steps.f, (F.SCAN, F.REMOVE, F.INCREMENT)).any()
         )
 
     def _committed(self, reads: Reads) -> Bool:
@@ -141,7 +141,7 @@ class Versions:
         at, key = int(read.at[0]), int(read.key[0])
         values = self.one_of.get((at, key), read.value)
         writes = self.writes[slice(*np.searchsorted(self.writes.key, [key, key + 1]))]
-        return writes[np.isin(writes.value, values) & (writes.txn != read.txn)], self.initial.values[key] in values
+        return writes[isin(writes.value, values) & (writes.txn != read.txn)], self.initial.values[key] in values
 
 
 def lost_updates(versions: Versions, reads: Reads) -> Anomalies:
@@ -162,13 +162,13 @@ def unrepeated(versions: Versions, reads: Reads) -> dict[str, Anomalies]:
 
 def _by_type(txns: Transactions, steps: Steps) -> tuple[Bool, Bool]:
     """Which steps are on lists, and which on counters. A key that nobody changes is of the sort that it looks like."""
-    listed, counted = (np.isin(steps.key, steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
-    unchanged = ~np.isin(steps.key, steps.key[steps.f != F.READ])
+    listed, counted = (isin(steps.key, steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
+    unchanged = ~isin(steps.key, steps.key[steps.f != F.READ])
     collections = listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
     looks_listed = txns.values.matching(r"^\[" if collections else r"^\[\]$")[steps.value]
-    listed |= unchanged & np.isin(steps.key, steps.key[looks_listed])
+    listed |= unchanged & isin(steps.key, steps.key[looks_listed])
     if counted.any():
-        counted |= unchanged & ~np.isin(steps.key, steps.key[txns.values.matching(r"^[^0]|..")[steps.value]])
+        counted |= unchanged & ~isin(steps.key, steps.key[txns.values.matching(r"^[^0]|..")[steps.value]])
     return listed, counted & ~listed
 
 
@@ -177,7 +177,7 @@ def _in_turn(writes: Steps, group: Int64, start: Int64, end: Int64) -> Edges:
     moments = unique(np.append(start, end))
     base = np.searchsorted(unique(group), group) * len(moments)
     start, end = base + np.searchsorted(moments, start), base + np.searchsorted(moments, end)
-    by_end = np.argsort(end, kind="stable")
+    by_end = order_by(end)
     high = np.searchsorted(end[by_end], start)
     latest = np.append(0, np.maximum.accumulate(start[by_end]))[high]
     later, earlier = spans(np.searchsorted(end[by_end], np.maximum(latest, base)), high)

@@ -17,7 +17,7 @@ from tracekit.isolation.graph import A_CALL, AN_EDGE, Decision, Graph, Nodes, li
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.words import count
 
 Pairs = tuple[Int64, Int64]
@@ -104,7 +104,7 @@ class _Sweep:
         """A transaction has seen those that it read from: from that read on, or, if atomic, from its beginning."""
         seen = seen.by("to").first("head", "tail")
         rows = np.stack([seen.head, seen.tail, np.where(atomic, NONE, seen.to)], axis=1).astype(np.int64)
-        order = np.argsort(self.writes.txn, kind="stable")
+        order = order_by(self.writes.txn)
         first = np.searchsorted(self.writes.txn[order], np.arange(len(self.txns) + 1))
         kernel = kernels("visibility", work=16 * len(rows)).seen_directly
         write, read = self._pairs(kernel, rows, self.table, self.first, self.writes.key[order], first)
@@ -126,8 +126,8 @@ class _Sweep:
     def causal(self, causes: Graph, order: Int64) -> Iterator[Pairs]:
         """A transaction has seen all that lead to it. One session at a time, so that no vector clocks are stored."""
         writes, session = self.writes, self.session[self.writes.txn]
-        by_session = np.lexsort((self.turn[writes.txn], writes.key, session))
-        by_session = by_session[np.isin(writes.txn[by_session], causes.edges.tail)]
+        by_session = order_by(session, writes.key, self.turn[writes.txn])
+        by_session = by_session[isin(writes.txn[by_session], causes.edges.tail)]
         session, once = session[by_session], len(causes.edges) + len(self.reads) + len(self.txns.keys)
         run, clock = kernels("visibility", work=once * len(unique(session))), np.empty(len(order), np.int64)
         for mine in np.split(by_session, np.flatnonzero(np.diff(session)) + 1):

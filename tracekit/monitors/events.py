@@ -15,6 +15,7 @@ from tracekit.execution import Execution
 from tracekit.history.models import UNKNOWN
 from tracekit.history.models.values import decoded, frozen
 from tracekit.history.operations import Outcome
+from tracekit.sets import isin
 from tracekit.trace.columns import ListColumn, texts_of
 from tracekit.trace.schema import KINDS, Kind
 from tracekit.trace.trace import Trace
@@ -116,7 +117,7 @@ class Table:
             return _either(values, self.column("f"))
         if field in ("argument", "answer"):
             recorded = self._values("value", self.first if field == "argument" else self.last)
-            for i in np.flatnonzero(np.isin(self.kind, (Kind.OK, Kind.FAIL, Kind.INFO))).tolist():
+            for i in np.flatnonzero(isin(self.kind, (Kind.OK, Kind.FAIL, Kind.INFO))).tolist():
                 values[i] = UNKNOWN if field == "answer" and self.kind[i] == Kind.INFO else recorded[i]
         return values
 

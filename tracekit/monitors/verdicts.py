@@ -24,7 +24,7 @@ from tracekit.monitors.specification import Specification
 from tracekit.plugins import describe_failure
 from tracekit.registry import Check
 from tracekit.results import CheckResult, Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.columns import texts_of
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
@@ -199,7 +199,7 @@ def _missing_send(execution: Execution) -> str:
     if names is None or ids is None:
         return ""
     rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (execution.messages.send_of < 0))
-    rows = rows[np.isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
+    rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
     return f"the send of what {trace.event(int(rows[0]))} received is not recorded" if len(rows) else ""
 
 

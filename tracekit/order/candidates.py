@@ -6,13 +6,14 @@ System", CACM 1978, rule IR2); that excludes sends and never picks one.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.order.matching import NOBODY
+from tracekit.sets import factorize
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -22,7 +23,7 @@ Int64 = NDArray[np.int64]
 UNSTAMPED = np.iinfo(np.int64).min
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Candidates:
     """How many sends each stamped receive can belong to.
 
@@ -80,8 +81,8 @@ class Ends:
 
     def __init__(self, processes: int, sender: NDArray[np.int32] | None, receiver: Int64, stamps: Int64) -> None:
         self.processes = processes
-        self.stamps, rank = np.unique(stamps, return_inverse=True)
-        self.groups, group = np.unique(self._group(sender, receiver), return_inverse=True)
+        self.stamps, rank = factorize(stamps)
+        self.groups, group = factorize(self._group(sender, receiver))
         self.wide = len(self.stamps) + 1
         self.places = np.sort(group * self.wide + rank)
 

@@ -11,7 +11,6 @@ Lamport and vector timestamps are `HappensBefore.lamport` and `HappensBefore.fro
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from itertools import pairwise
@@ -19,15 +18,17 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable, immutable_value
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
+from tracekit.sets import order_by
 from tracekit.trace.trace import Trace
 
 Int64 = NDArray[np.int64]
 Point = tuple[int, int]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Readings:
     """Edges of happens-before both ends of which have a reading of a physical clock.
 
@@ -68,7 +69,7 @@ class Readings:
         a, b = self.trace.process[self.sources], self.trace.process[self.targets]
         first, second = np.minimum(a, b), np.maximum(a, b)
         code = first.astype(np.int64) * len(self.trace.processes) + second
-        order = np.argsort(code, kind="stable")
+        order = order_by(code)
         bounds = np.flatnonzero(np.diff(code[order], prepend=-1, append=-1))
         for begin, end in pairwise(bounds):
             members = order[begin:end]
@@ -76,7 +77,7 @@ class Readings:
             yield Pair(self, int(first[members[0]]), int(second[members[0]]), members[forward], members[~forward])
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Line:
     """Bounds on clock j as a linear function of clock i, each None where no message bounds it.
 
@@ -91,7 +92,7 @@ class Line:
     at_ns: int
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Pair:
     """Two processes' clocks and the messages between them.
 
@@ -133,7 +134,7 @@ class Pair:
             return None
         x, y, upper = self._points
         members = np.concatenate([self.forward, self.backward])
-        order = np.argsort(x, kind="stable")
+        order = order_by(x)
 
         def fits(begin: int, end: int) -> bool:
             some = order[begin:end]
@@ -219,7 +220,7 @@ def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
 
 def _corners(x: Int64, y: Int64, work: int) -> list[Point]:
     """The lower convex hull of points."""
-    order = np.lexsort((y, x))
+    order = order_by(x, y)
     x, y = x[order], y[order]
     kept = np.zeros(len(x), np.bool_)
     kernels("physical", work=work).lower_hull(x, y, kept)

@@ -7,12 +7,13 @@ are masks over the states of each process that it depends on: those that differ 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from operator import eq, ge, gt, le, lt, ne
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+
+from tracekit.immutable import immutable
 
 Truth = NDArray[np.bool_]
 Counts = Sequence[int]
@@ -21,7 +22,7 @@ Levels = Mapping[int, NDArray[np.int64]]
 OPERATORS: dict[str, Callable[[Any, Any], Any]] = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Local:
     """A condition on one process: its truth in each of the process's states."""
 
@@ -35,7 +36,7 @@ class Local:
         yield self.process, changed(self.truth)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Number:
     """How many of some processes fulfil a condition, compared with a number."""
 
@@ -50,7 +51,7 @@ class Number:
         return _of_all(self.parts)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Sum:
     """A total compared with a number.
 
@@ -73,7 +74,7 @@ class Sum:
         return ((p, changed(level)) for p, level in self.levels.items())
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Pair:
     """A comparison between fields of two processes, as `related` has it."""
 
@@ -91,7 +92,7 @@ class Pair:
             yield process, changed(states.known) | changed(states.values)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class All:
     """Every part holds."""
 
@@ -104,7 +105,7 @@ class All:
         return _of_all(self.parts)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Some:
     """Some part holds."""
 
@@ -117,7 +118,7 @@ class Some:
         return _of_all(self.parts)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Never:
     """The part, a `Pair` whose negation is no comparison, does not hold."""
 
@@ -160,7 +161,7 @@ def doubt(condition: Condition) -> str:
     return condition.doubt if isinstance(condition, Sum) else ""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class States:
     """A field in every state of a process: its latest value, and whether it has one."""
 

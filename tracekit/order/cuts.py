@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 
 Int64 = NDArray[np.int64]
@@ -208,7 +209,7 @@ def rollback_line(
     """
     _require_known(order, failed or ())
     program, process = order.program, order.trace.process
-    by_place = np.lexsort((program.index[checkpoints], process[checkpoints]))
+    by_place = order_by(process[checkpoints], program.index[checkpoints])
     checkpoints = checkpoints[by_place]
     saved = program.index[checkpoints] + 1
     sizes = np.diff(program.starts)
@@ -310,5 +311,5 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
         )
     copies = messages.uncertain[inside[messages.uncertain]]
     again = messages.sends[outside[messages.sends]]
-    copies = copies[np.isin(messages.identity[copies], messages.identity[again])]
+    copies = copies[isin(messages.identity[copies], messages.identity[again])]
     return f"{trace.event(int(copies[0]))} may have received a later copy of its message" if len(copies) else ""

@@ -31,10 +31,11 @@ from __future__ import annotations
 import ast
 import warnings
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import NoReturn, TypeVar
 
 from tracekit.errors import TracekitError
+from tracekit.immutable import immutable_value
 
 LONGEST = 2_000
 """Characters that an expression may have."""
@@ -57,7 +58,7 @@ Value = str | int | float | bool | None
 T = TypeVar("T")
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Literal:
     """A text, number, truth value or None."""
 
@@ -65,7 +66,7 @@ class Literal:
     at: int
 
 
-@dataclass(frozen=True)
+@immutable_value
 class FieldOf:
     """A recorded column at a process; inside `Count` at any (process is None)."""
 
@@ -74,7 +75,7 @@ class FieldOf:
     at: int
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Count:
     """How many processes fulfil the body."""
 
@@ -82,7 +83,7 @@ class Count:
     at: int
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Term:
     """One summand of a total.
 
@@ -103,7 +104,7 @@ class Term:
     channel: tuple[str, str] | None = None
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Total:
     """Terms added to a constant."""
 
@@ -121,7 +122,7 @@ class Total:
         return Total(self.terms + other.terms, self.constant + other.constant, self.at)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Comparison:
     """Two operands; a `Total`, a `Count` or a field stands left of a literal."""
 
@@ -131,7 +132,7 @@ class Comparison:
     at: int
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Combination:
     """``and`` or ``or`` of parts, ``not`` of one."""
 

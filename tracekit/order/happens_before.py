@@ -12,7 +12,7 @@ Where no event has a message id, but vectors were recorded, receives are the eve
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -20,10 +20,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Messages, Origin
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import Recovered, recover
+from tracekit.sets import factorize, order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.words import count
@@ -40,7 +42,7 @@ MOST_CELLS = 1 << 31
 """Components from which the whole vectors would take too much memory: 8 GiB."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Edges:
     """The edges between events of different processes that, with program order, generate happens-before.
 
@@ -58,7 +60,7 @@ class Edges:
         return len(self.sources)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class HappensBefore:
     """The strict partial order over the events of one trace. Events are given by row, singly or as arrays.
 
@@ -137,7 +139,7 @@ class HappensBefore:
         if self.recovered is not None or len(self.receives) * len(self.trace.processes) <= CELLS:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
-        asked, which = np.unique(process, return_inverse=True)
+        asked, which = factorize(process)
         which = which.reshape(process.shape)
         found, width = np.zeros(process.shape, np.int64), max(1, CELLS // len(self.receives))
         for start in range(0, len(asked), width):
@@ -290,7 +292,7 @@ class HappensBefore:
         chosen: Rows = np.asarray(rows, np.int64)
         clock = self.lamport(chosen)
         clock[(clock == 0) & (self.trace.kind[chosen] != Kind.FAULT)] = np.iinfo(np.int64).max
-        return chosen[np.lexsort((self.program.index[chosen], self.trace.process[chosen], clock))]
+        return chosen[order_by(clock, self.trace.process[chosen], self.program.index[chosen])]
 
     @cached_property
     def _faults(self) -> bool:
@@ -335,7 +337,7 @@ class HappensBefore:
                 break
             # The earliest receive of this level at each process reaches most.
             best: dict[int, int] = {}
-            for i in current[np.argsort(index[receives[current]], kind="stable")].tolist():
+            for i in current[order_by(index[receives[current]])].tolist():
                 best.setdefault(int(process[receives[i]]), i)
             parent = np.full(len(self.trace.processes), -1, np.int64)
             parent[list(best)] = list(best.values())

@@ -12,6 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.order.happens_before import HappensBefore
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 
 Bool = NDArray[np.bool_]
@@ -52,7 +53,7 @@ def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, presen
     both = present[edges.sources] & present[edges.targets]
     sources, targets = edges.sources[both], edges.targets[both]
     if order.recovered is not None:
-        by_target = np.lexsort((logical[sources], physical[sources], targets))
+        by_target = order_by(targets, physical[sources], logical[sources])
         last = np.flatnonzero(np.diff(targets[by_target], append=-1))
         sources, targets = sources[by_target[last]], targets[by_target[last]]
     here = cause[targets]

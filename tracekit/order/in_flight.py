@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, Origin
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 
 Int64 = NDArray[np.int64]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Flights:
     """Every message whose send was recorded, once for each receiver.
 
@@ -62,7 +62,7 @@ def _sent_again(order: HappensBefore, to: Int64) -> Int64:
     rows = messages.sends
     times = np.bincount(messages.identity[rows], minlength=1)
     rows = rows[times[messages.identity[rows]] > 1]
-    rows = rows[np.lexsort((order.program.index[rows], to[rows], process[rows], messages.identity[rows]))]
+    rows = rows[order_by(messages.identity[rows], process[rows], to[rows], order.program.index[rows])]
     first, second = rows[:-1], rows[1:]
     same = messages.identity[first] == messages.identity[second]
     again: Int64 = second[same & (process[first] == process[second]) & (to[first] == to[second])]

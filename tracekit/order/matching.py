@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
 from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
+from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -30,7 +31,7 @@ class Origin(IntEnum):
     """Inferred from recorded vectors."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Messages:
     """Sends and receives of one trace, joined by message id, or by their places on declared channels.
 
@@ -91,7 +92,7 @@ class Messages:
         matched = self.send_of[self.send_of >= 0]
         received[matched] = True
         if len(self.ambiguous):
-            maybe = np.isin(self.identity[self.sends], self.identity[self.ambiguous])
+            maybe = isin(self.identity[self.sends], self.identity[self.ambiguous])
             received[self.sends[maybe]] = True
         return self.sends[~received[self.sends]]
 
@@ -104,7 +105,7 @@ class Messages:
         if kernels("order", work=len(rows)).times_taken(rows, self.identity, times) < 2:
             return rows[:0]
         rows = rows[times[self.identity[rows]] > 1]
-        order = np.lexsort((self.trace.seq[rows], self.trace.process[rows], self.identity[rows]))
+        order = order_by(self.identity[rows], self.trace.process[rows], self.trace.seq[rows])
         rows = rows[order]
         same = (self.identity[rows[1:]] == self.identity[rows[:-1]]) & (
             self.trace.process[rows[1:]] == self.trace.process[rows[:-1]]
@@ -179,7 +180,7 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     if high - low < 4 * n + 1024:
         loops.dense(values, valid, low, dense)
         return dense, high - low + 1
-    distinct, dense[column.present] = np.unique(values[column.present], return_inverse=True)
+    distinct, dense[column.present] = factorize(values[column.present])
     return dense, len(distinct)
 
 
@@ -196,8 +197,8 @@ def _prefer_addressed(
     if peer is None or not len(receives):
         return
     to, index, wide = trace.process_codes(peer), program.index, len(trace.processes) + 2
-    sends = np.flatnonzero((trace.kind == Kind.SEND) & np.isin(identity, identity[receives]))
-    sends = sends[np.argsort(index[sends], kind="stable")]
+    sends = np.flatnonzero((trace.kind == Kind.SEND) & isin(identity, identity[receives]))
+    sends = sends[order_by(index[sends])]
     keys, first = np.unique(identity[sends] * wide + to[sends] + 2, return_index=True)
     best = np.full(len(receives), -1, np.int64)
     for receiver in (trace.process[receives], np.full(len(receives), NOBODY)):
@@ -253,6 +254,6 @@ def _numbered(
     rows: NDArray[np.int64], channel: NDArray[np.int64], n: int
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
     """The rows channel after channel, and for each the number of its channel and its place there as one number."""
-    order = np.argsort(channel, kind="stable")
+    order = order_by(channel)
     channel = channel[order]
     return rows[order], channel * n + np.arange(len(channel)) - np.searchsorted(channel, channel)

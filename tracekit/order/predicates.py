@@ -11,12 +11,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.binder import Binder
 from tracekit.order.conditions import Condition, Some, Sum, changes, doubt
@@ -46,7 +47,7 @@ CONJUNCTIONS = 20_000
 """Conjunctions that an expression may be taken apart into."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Detection:
     """The answer to `possibly` or `definitely`.
 
@@ -349,7 +350,7 @@ def _doubt(cut: Cut) -> str:
     return f"what happened before {len(cut.doubtful):,} events is not known (first: {name})"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Events:
     """The order that the kernels read: events in program order, and how much their last join of each knows."""
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
+from tracekit.sets import order_by
 from tracekit.trace.assemble import file_order
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -15,7 +15,7 @@ from tracekit.trace.trace import Trace
 Chosen = tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int32]]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class ProgramOrder:
     """Events sorted into one run per process.
 
@@ -45,7 +45,7 @@ class ProgramOrder:
             return cls(rows, starts, trace.seq, in_file_order=True, counted=True)
         if found == loops.IN_ORDER:
             return cls(rows, starts, file_order(trace.process, processes), in_file_order=True)
-        rows = np.lexsort((trace.seq, trace.process)).astype(np.int64, copy=False)
+        rows = order_by(trace.process, trace.seq).astype(np.int64, copy=False)
         index = np.empty(n, np.int64)
         index[rows] = np.arange(n) - np.repeat(starts[:-1], np.diff(starts))
         return cls(rows, starts, index, counted=bool((index == trace.seq).all()))

@@ -7,15 +7,15 @@ that it knows through no other. A receive that brought no news leaves no trace i
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.sets import unique
+from tracekit.sets import factorize, order_by, unique
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -25,7 +25,7 @@ Int64 = NDArray[np.int64]
 NO_LIMIT = np.iinfo(np.int64).max
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Contradictions:
     """Recorded vectors that contradict each other, whatever happened and whatever is missing; one entry each.
 
@@ -71,7 +71,7 @@ class Contradictions:
         return cls(chain[at], why[at, 0] - 1, others, chain[good], starts, told[good])
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Recovered:
     """What recorded vectors say; the arrays are those of `HappensBefore`.
 
@@ -229,7 +229,7 @@ def _surely_known(
     left_out = np.flatnonzero(impossible)
     if not len(left_out):
         return counts
-    _, code = np.unique(own[np.concatenate([chain, left_out])], return_inverse=True)
+    _, code = factorize(own[np.concatenate([chain, left_out])])
     code = code * len(trace.processes) + trace.process[np.concatenate([chain, left_out])]
     earliest = np.full(int(code.max()) + 1, NO_LIMIT)
     np.minimum.at(earliest, code[len(chain) :], program.index[left_out] + 1)
@@ -252,6 +252,6 @@ def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, 
     loops = kernels("recovery", work=vectors.size)
     count = loops.covering(vectors, at, last_join, program.rows, program.starts, sources, starts)
     # A join knows strictly more than every join before it, so the sum of its counts is larger.
-    order = np.argsort(vectors[:, :-1].sum(axis=1, dtype=np.int64), kind="stable")
+    order = order_by(vectors[:, :-1].sum(axis=1, dtype=np.int64))
     loops.longest_chains(order, joins, at, program.index, last_join, sources, starts, vectors)
     return sources[:count].copy(), starts

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.order.cuts import Cut
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.synchronised import CHUNK, Synchronised
@@ -20,7 +21,7 @@ CELLS = 50_000_000
 """Events times processes, of those events that matter, up to which the order among them is written out."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Scope:
     """The cuts from `low` to `high` that are consistent, in happens-before or with clocks beside it.
 
@@ -132,7 +133,7 @@ class Scope:
         return Steps(self, tuple(states), every, starts, needs)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps:
     """The events of a scope that a question depends on. Of the others it needs no more than that they can follow: a
     cut of these events is consistent exactly if a consistent cut of all has these and no further ones of them.

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
 from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
+from tracekit.sets import factorize, order_by
 from tracekit.trace.trace import Trace
 
 Int64 = NDArray[np.int64]
@@ -25,7 +26,7 @@ class SpanKind(IntEnum):
     CONSUMER = 5
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Family:
     """Spans and their parents.
 
@@ -47,7 +48,7 @@ class Family:
     @cached_property
     def keys(self) -> tuple[Int64, Int64]:
         """The distinct pairs of trace and id, in order, and which one each span has."""
-        distinct, key = np.unique(self._key(self.id), return_inverse=True)
+        distinct, key = factorize(self._key(self.id))
         return distinct, key
 
     def _key(self, ids: Int64) -> Int64:
@@ -159,15 +160,15 @@ def combined(*columns: Int64) -> Int64:
     for column in columns:
         size = int(column.max(initial=0)) + 2
         if int(key.max(initial=0)) >= (1 << 62) // size:
-            _, key = np.unique(key, return_inverse=True)
+            _, key = factorize(key)
         key = key * size + column + 1
-    numbers: Int64 = np.unique(key, return_inverse=True)[1]
+    numbers: Int64 = factorize(key)[1]
     return numbers
 
 
 def ordinals(key: Int64, seq: Int64) -> Int64:
     """How many of the same key come before each."""
-    order = np.lexsort((seq, key))
+    order = order_by(key, seq)
     ordered = key[order]
     ordinal = np.empty(len(key), np.int64)
     ordinal[order] = np.arange(len(key)) - np.searchsorted(ordered, ordered)

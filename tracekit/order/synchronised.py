@@ -10,12 +10,12 @@ by the clock, happens-before.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.order.happens_before import HappensBefore
+from tracekit.sets import factorize
 from tracekit.trace.schema import NEMESIS
 
 Int64 = NDArray[np.int64]
@@ -25,7 +25,7 @@ CHUNK = 100_000
 """Rows that are worked on at a time."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Synchronised:
     """Happens-before and the order of clocks that differ by at most `skew_ns`, together.
 
@@ -57,7 +57,7 @@ class Synchronised:
             known = np.where(
                 latest == NEVER, 0, np.searchsorted(times, np.where(latest == NEVER, 0, latest) - self.skew_ns)
             )
-            told, which = np.unique(known, return_inverse=True)
+            told, which = factorize(known)
             begin = int(self.order.program.starts[p])
             past = self.order.frontiers(self.order.program.rows[begin + self.places[p][np.maximum(told, 1) - 1]])
             past[told == 0] = 0

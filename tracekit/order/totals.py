@@ -12,17 +12,17 @@ Predicates", Computer Journal 1998) both together. Whether a total is exactly a 
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.conditions import OPERATORS, Levels, Sum, changed
 from tracekit.order.cuts import Cut
 from tracekit.order.scope import Scope, Steps
-from tracekit.sets import unique
+from tracekit.sets import order_by, unique
 
 Int64 = NDArray[np.int64]
 NODES = 5_000_000
@@ -33,7 +33,7 @@ STEPS = 1 << 20
 """Steps of the flow between two looks at the clock; an interruption is heard then, too."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Extreme:
     """The smallest or the largest value of a total, and a consistent cut that has it; None where not decided."""
 
@@ -66,7 +66,7 @@ def value(levels: Levels, cut: Cut) -> int:
     return sum(int(level[cut.counts[p]]) for p, level in levels.items())
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Network:
     """Weights of events, process after process, and which needs which.
 
@@ -145,7 +145,7 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     apart = (sources >= 0) & (sources != targets)
     arcs = unique(targets[apart] * count + sources[apart])
     tails, heads = arcs // count, arcs % count
-    order = np.argsort(np.concatenate([tails, heads]), kind="stable")
+    order = order_by(np.concatenate([tails, heads]))
     starts = np.zeros(count + 1, np.int64)
     np.cumsum(np.bincount(np.concatenate([tails, heads]), minlength=count), out=starts[1:])
     place = np.empty(len(order), np.int64)
@@ -221,7 +221,7 @@ def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | str | No
     index = np.arange(len(weights)) - steps.starts[process]
     for end in (first, second):
         on_way = np.flatnonzero((index >= both[process]) & (index < end[process]))
-        on_way = on_way[np.argsort(place[on_way], kind="stable")]  # who knows more comes later
+        on_way = on_way[order_by(place[on_way])]  # who knows more comes later
         total = value(condition.levels, steps.cut(both)) + np.concatenate([[0], np.cumsum(weights[on_way])])
         hit = np.flatnonzero(total == condition.number)
         if len(hit):

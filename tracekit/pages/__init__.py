@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+
+from tracekit.immutable import immutable_value
 
 HEADINGS = ("Meaning", "Example", "Needs", "Cannot see", "Cost", "Reference")
 """The parts of every check's page, in this order."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Page:
     """One check's part of its family's page.
 
@@ -34,6 +35,14 @@ def pages(family: str) -> Mapping[str, Page]:
         return {}
     checks = re.split(r"^## ", path.read_text("utf-8"), flags=re.MULTILINE)[1:]
     return dict(map(_page, checks))
+
+
+@cache
+def page_names() -> frozenset[str]:
+    """The names of all checks that have a page."""
+    files = Path(__file__).parent.glob("*.md")
+    titles = ((path.stem, title.decode()) for path in files for title in re.findall(rb"\n## (\S+)", path.read_bytes()))
+    return frozenset(title for family, title in titles if title.startswith(f"{family}."))
 
 
 def _page(text: str) -> tuple[str, Page]:

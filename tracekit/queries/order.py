@@ -13,6 +13,7 @@ import pyarrow.compute as pc
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.operations import Bool, Int64
+from tracekit.sets import factorize, order_by
 from tracekit.trace.columns import is_text, numbers_of
 from tracekit.trace.schema import Kind
 
@@ -63,9 +64,9 @@ class Order:
     def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:
         """Processes; distinct values of seq; a sorted code for each pair of them that occurs, and its row."""
         trace = self.execution.trace
-        places, rank = np.unique(trace.seq, return_inverse=True)
+        places, rank = factorize(trace.seq)
         codes = trace.process.astype(np.int64) * len(places) + rank
-        rows = np.argsort(codes, kind="stable")
+        rows = order_by(codes)
         return pa.array(trace.processes, pa.string()), places, codes[rows], rows
 
     def _rows(self, argument: pa.ChunkedArray) -> Int64:

@@ -11,7 +11,7 @@ from tracekit.execution import Execution
 from tracekit.history.operations import Int64, Outcome
 from tracekit.isolation.transactions import F, Transactions
 from tracekit.results import Result
-from tracekit.sets import difference
+from tracekit.sets import difference, order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
@@ -57,7 +57,7 @@ def messages(execution: Execution) -> pa.Table:
         "send_ns": _times(trace, send),
         "receive_ns": _times(trace, receive),
     }
-    return pa.table(columns).take(np.argsort(first, kind="stable"))
+    return pa.table(columns).take(order_by(first))
 
 
 def operations(execution: Execution) -> pa.Table:
@@ -85,7 +85,7 @@ def transactions(execution: Execution) -> pa.Table:
     if not transactional(execution):
         return table.slice(0, 0).append_column("steps", pa.array([], pa.list_(STEP)))
     found = Transactions(execution)
-    steps, order = found.steps, np.argsort(found.steps.txn, kind="stable")
+    steps, order = found.steps, order_by(found.steps.txn)
     functions = pa.array([f.name.lower() for f in F if f is not F.UNKNOWN])
     fields = ((functions, steps.f), (found.keys.recorded, steps.key), (found.values.recorded, steps.value))
     members = pa.StructArray.from_arrays([_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP))

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
 from functools import cached_property
 
 from tracekit.execution import Execution
+from tracekit.immutable import immutable_value
 from tracekit.order.beginning import INCIDENTAL, common_beginning
 from tracekit.report.times import Times
 from tracekit.results import WitnessEvent
@@ -17,7 +17,7 @@ FIELDS = 4
 """Differing fields that are named."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Fork:
     """One process at the end of the common beginning.
 

@@ -7,6 +7,7 @@ from numpy.typing import NDArray
 
 from tracekit.execution import Execution
 from tracekit.order.selection import seconds
+from tracekit.sets import order_by
 from tracekit.words import clean, count
 
 Rows = NDArray[np.int64]
@@ -21,10 +22,7 @@ def listing(execution: Execution, rows: Rows) -> str:
     """
     trace, moments = execution.trace, seconds(execution.trace)
     first, last = (rows, rows) if len(rows) <= SHOWN else _stretches(execution, rows)
-    if moments is None:
-        order = execution.happens_before.linearized(first)
-    else:
-        order = first[np.argsort(moments.values[first], kind="stable")]
+    order = execution.happens_before.linearized(first) if moments is None else first[order_by(moments.values[first])]
     ends = dict(zip(first.tolist(), last.tolist(), strict=True))
     width = max((len(clean(trace.event(row))) for row in order[:SHOWN].tolist()), default=0) + 2
     lines = []
@@ -44,7 +42,7 @@ def listing(execution: Execution, rows: Rows) -> str:
 def _stretches(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
     """The first and the last event of each stretch that no other event of the process interrupts."""
     process, place = execution.trace.process, execution.program_order.index
-    ordered = rows[np.lexsort((place[rows], process[rows]))]
+    ordered = rows[order_by(process[rows], place[rows])]
     begins = (np.diff(process[ordered], prepend=-1) != 0) | (np.diff(place[ordered], prepend=-1) != 1)
     starts = np.flatnonzero(begins)
     return ordered[starts], ordered[np.append(starts[1:], len(ordered)) - 1]

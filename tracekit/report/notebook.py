@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import html
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Unpack
 
 from tracekit.api import Settings, result_of
 from tracekit.execution import Execution
+from tracekit.immutable import immutable_value
 from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import causes_first, extent, gist, render
 from tracekit.results import Result, Verdict
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 MARKS = {Verdict.HOLDS: ("✓", "#22804a"), Verdict.VIOLATED: ("✗", RED), Verdict.UNKNOWN: ("?", "#946f00")}
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Page:
     """The interactive report, which a notebook displays; anywhere else it is the terminal's text."""
 

@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.execution import Execution
+from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.words import clean, count
@@ -26,7 +27,7 @@ def overview(execution: Execution, width: int = 100) -> str:
     processes = len(trace.processes)
     counts = {kind: np.bincount(trace.process[trace.is_kind(kind)], minlength=processes) for kind in Kind}
     total = np.bincount(trace.process, minlength=processes)
-    busiest = np.sort(np.argsort(-total, kind="stable")[:SHOWN])
+    busiest = np.sort(order_by(-total)[:SHOWN])
     widest = max([7, *(len(clean(trace.processes[p])) for p in busiest)])
     columns = min(max(width - widest - 41, COLUMNS[0]), COLUMNS[1])
     axis, name, moments = _axis(execution, columns)

@@ -279,9 +279,9 @@ def _mentioned(check: CheckResult, style: Style, width: int) -> str:
 
 
 def _reference(check: CheckResult) -> str:
-    from tracekit.registry import checks
+    from tracekit.registry import find_check
 
-    known = checks().get(check.check)
+    known = find_check(check.check)
     return known.reference if known else ""
 
 

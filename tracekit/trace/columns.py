@@ -11,8 +11,10 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 from numpy.typing import NDArray
+
+# pyarrow.compute only passes these on, after it has spent a tenth of a small analysis on writing docstrings.
+from pyarrow._compute import MatchSubstringOptions, call_function
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -42,6 +44,10 @@ class Column:
         """Shape (n,): true where the row has a value."""
         return np.ones(len(self.values), np.bool_) if self.valid is None else self.valid
 
+    def has(self, rows: Int64) -> Bool:
+        """Whether each of some rows has a value."""
+        return np.ones(len(rows), np.bool_) if self.valid is None else self.valid[rows]
+
     def at(self, row: int) -> str | int | float | bool | None:
         """The value at a row, None where it has none."""
         if self.valid is not None and not self.valid[row]:
@@ -62,6 +68,8 @@ class Column:
     def code(self, text: str) -> int:
         """The code of a text, -1 where no row has it."""
         assert self.texts is not None, "only text has codes"
+        if len(self.texts) > 1000:  # in a log they may all differ
+            return int(self.texts.index(text).as_py())
         texts = self.texts.to_pylist()
         return texts.index(text) if text in texts else -1
 
@@ -207,18 +215,19 @@ class ColumnReader:
     def _add_texts(self, batch: pa.Array, start: int, end: int) -> None:
         """Codes into the batch's own dictionary, which is mostly that of the batch before."""
         assert self.values is not None
-        encoded = batch if isinstance(batch, pa.DictionaryArray) else batch.dictionary_encode()
+        encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
         self.values[start:end] = _filled(encoded.indices, -1)
-        texts = encoded.dictionary.cast(pa.string())
+        texts = encoded.dictionary
+        texts = texts if texts.type == pa.string() else texts.cast(pa.string())
         if not self.dictionaries or not texts.equals(self.dictionaries[-1][1]):
             self.dictionaries.append((start, texts))
 
     def _add_lists(self, batch: pa.Array, start: int, end: int) -> None:
         assert self.offsets is not None
-        lengths = _filled(pc.list_value_length(batch), 0)
+        lengths = _filled(call_function("list_value_length", [batch]), 0)
         np.cumsum(lengths, out=self.offsets[start + 1 : end + 1])
         self.offsets[start + 1 : end + 1] += self.offsets[start]
-        flat = batch.flatten()
+        flat = call_function("list_flatten", [batch])
         if self.values is None:
             self.chunks.append(flat)
         else:
@@ -248,7 +257,7 @@ class ColumnReader:
 def _members(members: pa.ChunkedArray) -> Column | dict[str, Column]:
     if pa.types.is_struct(members.type):
         fields = [members.type.field(i).name for i in range(members.type.num_fields)]
-        return {name: _flat(pc.struct_field(members, name)) for name in fields}
+        return {name: _flat(member) for name, member in zip(fields, members.flatten(), strict=True)}
     return _flat(members)
 
 
@@ -282,7 +291,7 @@ def _places(count: int) -> pa.Int32Array:
 
 def _without_null_text(codes: NDArray[np.int32], texts: pa.Array) -> Column:
     """A dictionary may itself hold a null, and equal texts twice; then codes are made anew."""
-    if texts.null_count or len(pc.unique(texts)) != len(texts):
+    if texts.null_count or len(call_function("unique", [texts])) != len(texts):
         again = pa.DictionaryArray.from_arrays(pa.array(codes, mask=codes < 0), texts).cast(pa.string())
         again = again.dictionary_encode()
         codes = _filled(again.indices, -1).astype(np.int32)
@@ -304,7 +313,7 @@ def numbers_of(array: pa.Array) -> NDArray[Any]:
     if pa.types.is_timestamp(array.type) or pa.types.is_duration(array.type):
         array = array.cast(pa.int64())
     if pa.types.is_boolean(array.type):
-        return numbers_of(array.cast(pa.uint8())).astype(np.bool_)
+        return _bits(array, 1)
     if pa.types.is_float16(array.type):
         array = array.cast(pa.float64())
     data = array.buffers()[1]
@@ -326,8 +335,22 @@ def _filled(array: pa.Array, value: int) -> NDArray[Any]:
 
 
 def _mask(array: pa.Array) -> Bool:
-    """Shape (n,): where an Arrow array has values."""
-    return numbers_of(array.is_valid())
+    """Shape (n,): where an Arrow array that has nulls has values."""
+    return _bits(array, 0)
+
+
+def _bits(array: pa.Array, buffer: int) -> Bool:
+    data = array.buffers()[buffer]
+    if data is None:
+        return np.zeros(len(array), np.bool_)
+    first, skipped = divmod(array.offset, 8)
+    bits = np.unpackbits(np.frombuffer(data, np.uint8)[first:], count=skipped + len(array), bitorder="little")
+    return bits[skipped:].view(np.bool_)
+
+
+def matching(texts: pa.Array, pattern: str) -> Bool:
+    """Shape (n,): in which texts an expression of RE2 finds something. O(characters)."""
+    return numbers_of(call_function("match_substring_regex", [texts], MatchSubstringOptions(pattern)))
 
 
 def is_text(kind: pa.DataType) -> bool:

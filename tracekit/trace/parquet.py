@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import pyarrow as pa
-import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from tracekit.errors import TracekitError
+from tracekit.threads import ahead
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
 from tracekit.trace.memory import installed, too_large
@@ -194,7 +194,7 @@ def _read_columns(
         _check_clocks_by_name(clock, place)
         processes = processes or _processes_of(file)
     wrong: list[SetAside] = []
-    members = {name: _members(file, name) for name in names}
+    members = {name: _members(file, name) for name in names if is_list(schema.field(name).type)}
     if rows * (AN_EVENT + 8 * len(names)) + 4 * sum(filter(None, members.values())) > installed():
         raise too_large(place, f"{rows:,} events")
     readers: dict[str, ColumnReader | NamedClocks] = {}
@@ -205,12 +205,13 @@ def _read_columns(
                 readers[name] = NamedClocks(processes, wrong, place)
             else:
                 kind = _read_as(schema.field(name).type)
-                readers[name] = ColumnReader(kind, rows, members[name], narrow=name == "vclock")
-        for batch in file.iter_batches(batch_size=BATCH, columns=names):
+                readers[name] = ColumnReader(kind, rows, members.get(name), narrow=name == "vclock")
+        batches = file.iter_batches(batch_size=BATCH, columns=names, use_threads=rows > BATCH)
+        for batch in ahead(batches) if rows > 4 * BATCH else batches:
             for name, reader in readers.items():
                 array = batch.column(batch.schema.get_field_index(name))
                 if isinstance(reader, ColumnReader) and not supported(array.type):
-                    array = pc.cast(array, pa.string()) if _castable(array.type) else _as_json(array)
+                    array = array.cast(pa.string()) if _castable(array.type) else _as_json(array)
                 reader.add(array)
             done += batch.num_rows
             if progress:
@@ -238,8 +239,6 @@ def _members(file: pq.ParquetFile, name: str) -> int | None:
     meta = file.metadata
     if not meta.num_row_groups:
         return 0
-    if not is_list(file.schema_arrow.field(name).type):
-        return None
     if any(meta.row_group(g).num_columns != meta.num_columns for g in range(meta.num_row_groups)):
         raise pa.ArrowInvalid("a row group has other columns than the file")  # Arrow itself would abort
     leaves = [i for i in range(meta.num_columns) if f"{meta.schema.column(i).path}.".startswith(f"{name}.")]

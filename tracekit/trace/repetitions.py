@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.sets import difference
+from tracekit.sets import difference, order_by
 from tracekit.trace.assemble import file_order
 from tracekit.trace.trace import Trace
 from tracekit.words import count
@@ -20,7 +20,7 @@ def without_repetitions(trace: Trace) -> Trace:
     place = index.values if index is not None and whole else trace.seq
     if len(place) < 2 or (whole and bool((np.diff(place) > 0).all())):
         return trace
-    order = np.lexsort((place, trace.process))
+    order = order_by(trace.process, place)
     same = (np.diff(place[order]) == 0) & (np.diff(trace.process[order]) == 0)
     again = [row for first, row in zip(order[:-1][same], order[1:][same], strict=True) if _same(trace, first, row)]
     if not again:

@@ -11,10 +11,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
-import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, numbers_of
+from tracekit.immutable import immutable_value
+from tracekit.sets import isin
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.words import count
@@ -34,7 +35,7 @@ out, and what a killed writer did not finish (its event had not returned, so nob
 event."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class SetAside:
     """One row or field that could not be used, and why.
 
@@ -52,7 +53,7 @@ class SetAside:
     field: str | None = None
 
 
-@dataclass(frozen=True)
+@immutable_value
 class SetAsides:
     """Everything that was set aside: all of it counted, the first few kept."""
 
@@ -183,9 +184,9 @@ class Trace:
 
     def is_kind(self, *kinds: Kind) -> NDArray[np.bool_]:
         """Shape (n,): true for events of one of the kinds."""
-        found: NDArray[np.bool_] = self.kind == kinds[0]
+        found: NDArray[np.bool_] = self.kind == int(kinds[0])  # for an enum, NumPy would widen the column
         for kind in kinds[1:]:  # much faster than np.isin
-            found |= self.kind == kind
+            found |= self.kind == int(kind)
         return found
 
     def named(self, *names: str) -> NDArray[np.bool_]:
@@ -193,10 +194,7 @@ class Trace:
         column = self.get("name")
         if column is None or column.texts is None:
             return np.zeros(len(self), np.bool_)
-        wanted = np.zeros(len(column.texts) + 1, np.bool_)  # behind the last one, an absent name
-        wanted[[code for code in (column.code(name) for name in names) if code >= 0]] = True
-        found: NDArray[np.bool_] = wanted[column.values]
-        return found
+        return isin(column.values, [code for code in map(column.code, names) if code >= 0])
 
     @cached_property
     def names(self) -> frozenset[str]:
@@ -204,7 +202,7 @@ class Trace:
         column = self.get("name")
         if column is None or column.texts is None:
             return frozenset()
-        ours = numbers_of(pc.match_substring_regex(column.texts, r"^[a-z_]+\.[a-z]"))
+        ours = matching(column.texts, r"^[a-z_]+\.[a-z]")
         if self.kept is not None:  # of some rows, fewer names
             ours = ours & (np.bincount(column.values[column.present], minlength=len(column.texts)) > 0)
         return frozenset(column.texts[at].as_py() for at in np.flatnonzero(ours).tolist())

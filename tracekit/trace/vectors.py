@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
+from tracekit.immutable import immutable
 from tracekit.sets import unique
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.trace import SetAside
@@ -19,7 +18,7 @@ LARGEST = 1 << 28
 """Entries of all clocks together: two gigabytes."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Entries:
     """The entries of many clocks, clock after clock.
 

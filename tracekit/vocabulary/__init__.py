@@ -5,14 +5,15 @@ from __future__ import annotations
 import importlib
 import pkgutil
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from functools import cache
 from typing import Any
 
+from tracekit.immutable import immutable_value
 from tracekit.trace.schema import Field
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Phase:
     """A number that all processes count up together, one of which may lead: what colours their lanes in pictures.
 
@@ -28,7 +29,7 @@ class Phase:
     leader: str = ""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Vocabulary:
     """One domain: its fields, its event names with their meaning, and how an event reads in a sentence.
 

@@ -20,7 +20,7 @@ from tracekit.checks.atomic_commit.transactions import (
     Transactions,
 )
 from tracekit.checks.facts import NOT_KNOWN
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, unique
 from tracekit.trace.schema import Kind
 
 
@@ -142,12 +142,12 @@ def _part(transactions: Transactions, parties: Parties) -> Int64:
 def _records_in_part(transactions: Transactions, act: Act, acts: Acts) -> Bool:
     """Shape (parts, names): which processes record such acts wherever anybody does that has this part."""
     name, kind = transactions.texts("name", at=acts.at), transactions.trace.kind[transactions.rows[acts.at]]
-    sort = np.unique(name * len(Kind) + kind, return_inverse=True)[1]
+    sort = factorize(name * len(Kind) + kind)[1]
     shown = np.zeros((len(transactions.names), int(sort.max(initial=-1)) + 1), np.bool_)
     shown[acts.process, sort] = True
     part, usual = _part(transactions, acts), transactions.named(*act.events)[acts.at]
     records = []
     for mine in ((part == p) | (part == UNKNOWN) | (p == UNKNOWN) for p in range(3)):
         everywhere = shown[:, unique(sort[mine & usual])].all(axis=1)
-        records.append(everywhere & np.isin(np.arange(len(shown)), acts.process[mine]))
+        records.append(everywhere & isin(np.arange(len(shown)), acts.process[mine]))
     return np.stack(records)

@@ -29,7 +29,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.checks.rules import SHOWN, Finding, every, one, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count, duration, listed
 
@@ -148,7 +148,7 @@ def _refusals_told(transactions: Transactions, commits: Acts, agreed: Answers) -
 
 def _all(decisions: Acts, members: Members, answers: Answers) -> Answers:
     """For each decision whether the answer is yes for all participants; MAYBE where these are not recorded."""
-    found = np.where(np.isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
+    found = np.where(isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
     np.minimum.at(found, members.decision, answers)
     return found
 
@@ -167,7 +167,7 @@ def _each_transaction(
     describe, why: get the row number of a decision; for the rest see `every`.
     """
     moment = transactions.execution.happens_before.lamport(transactions.rows[decisions.at])
-    order = np.lexsort((moment, answers, decisions.txn))
+    order = order_by(decisions.txn, answers, moment)
     worst = order[np.flatnonzero(np.diff(decisions.txn[order], prepend=-1))]
     unclear = worst[answers[worst] == MAYBE]
     return every(
@@ -245,7 +245,7 @@ def termination(transactions: Transactions) -> Finding:
     waiting = voted[~voted.among(decisions, "txn", "process")]
     excuse, sure = _unrepaired(transactions), waiting[:0]
     if len(waiting) and not excuse:
-        own = decisions[decisions.among(voted, "txn", "process") & ~np.isin(decisions.at, votes.at)]
+        own = decisions[decisions.among(voted, "txn", "process") & ~isin(decisions.at, votes.at)]
         sure = waiting[would_record(transactions, waiting, DECISION, own)]
 
     def describe(late: Acts) -> Violation:
@@ -306,7 +306,7 @@ def blocking(transactions: Transactions) -> Finding:
         uncertain, blocked = (_lasted(transactions, clock, start, end) for start in (voted.at, asked))
         for name, lasted in (("uncertain_ns", uncertain), ("blocked_ns", blocked)):
             facts[name] = {"longest": int(lasted.max(initial=0)), "all": sum(lasted[lasted > 0].tolist())}
-        longest = np.lexsort((-uncertain, -blocked))[:LONGEST]
+        longest = order_by(-blocked, -uncertain)[:LONGEST]
         facts["longest"] = [
             {
                 "process": transactions.name(voted.at[i]),

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -16,7 +15,8 @@ from tracekit.checks.recorded import not_recorded, recorded
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
 from tracekit.checks.witness import in_causal_order
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -27,7 +27,7 @@ OTHER = -2
 """A value that is recorded, and is none of those that are looked for."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Act:
     """Something that a process does once about a transaction, and how a recording shows it.
 
@@ -63,7 +63,7 @@ DECISION = Act(
 )  # fmt: skip
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Parties(Facts):
     """Processes, each with a transaction."""
 
@@ -71,21 +71,21 @@ class Parties(Facts):
     process: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Acts(Parties):
     """What processes did about transactions; value: see `Act`, -1 not known."""
 
     value: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Told(Acts):
     """What processes had done when they sent a message; listener: who receives it at this event, -1 at its send."""
 
     listener: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Members(Parties):
     """Each decision (`at`, and its row number) with each participant of its transaction (`process`)."""
 
@@ -177,9 +177,9 @@ class Transactions(Timeline):
 
         Where a message does not say which vote or decision, its sender's own record does.
         """
-        at = np.flatnonzero(np.isin(self.txn, txns))
+        at = np.flatnonzero(isin(self.txn, txns))
         kind, value = self.trace.kind[self.rows[at]], self._codes("name", act.messages, at)
-        shows = np.isin(kind, (Kind.SEND, Kind.RECEIVE)) & (value != OTHER)
+        shows = isin(kind, (Kind.SEND, Kind.RECEIVE)) & (value != OTHER)
         at, kind, value = at[shows], kind[shows], value[shows]
         for field, words in act.said.items():
             said = self._codes(field, words, at)
@@ -214,7 +214,7 @@ class Transactions(Timeline):
         lost[self.execution.messages.undelivered] = True
         at = np.flatnonzero(lost[self.rows])
         ours = self.texts("name", lambda name: int(name.startswith("commit.")), at) != 0
-        found: Bool = np.isin(parties.txn, self.txn[at]) | (ours & (self.txn[at] < 0)).any()
+        found: Bool = isin(parties.txn, self.txn[at]) | (ours & (self.txn[at] < 0)).any()
         return found
 
     # In words

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
+from tracekit.immutable import immutable
 from tracekit.order.recovered import surely_tick
 from tracekit.trace.schema import Kind
 from tracekit.words import count
@@ -27,7 +27,7 @@ def clear(follow: Any, broke: Any) -> Any:
     return (follow >= ENOUGH) & (follow >= CLEAR * broke)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Convention:
     """What the recorder does at each event.
 

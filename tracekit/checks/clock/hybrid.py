@@ -30,6 +30,7 @@ from tracekit.checks.clock.vector import VectorClocks
 from tracekit.checks.rules import Finding, rule
 from tracekit.execution import Execution
 from tracekit.order.hybrid import HybridError, hybrid_errors, largest_causes
+from tracekit.sets import isin
 from tracekit.trace.schema import Kind
 
 COLUMNS = ("hlc.physical_ns", "hlc.logical")
@@ -115,7 +116,7 @@ class HybridClocks(LogicalClocks):
         code[late & own & timed.restarted] = RESTARTED
         code[late & ~own] = NOT_AFTER_SEND
         bad = np.flatnonzero(code)
-        errors, high = errors_of(bad, code[bad]), np.isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
+        errors, high = errors_of(bad, code[bad]), isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
         # An event that was not recorded may have raised c or brought l; a receive that does not tick, without a trace.
         unseen = ~self.convention.must[Kind.RECEIVE] & ~self.declared_whole(bad)
         errors.doubtful[high & (unseen | (self.missing_between(timed.before[bad], bad) > 0))] = True
@@ -124,7 +125,7 @@ class HybridClocks(LogicalClocks):
     def _explained(self, errors: Errors) -> Errors:
         """A timestamp that is too small only beside one that is too large, or the other way round, follows from it."""
         rows, cause = errors.at, errors.cause.copy()
-        low = ~np.isin(errors.code, (WRONG_COUNT, AHEAD)) | ((errors.code == WRONG_COUNT) & (self.logical[rows] < 0))
+        low = ~isin(errors.code, (WRONG_COUNT, AHEAD)) | ((errors.code == WRONG_COUNT) & (self.logical[rows] < 0))
         for reference, concerned in (
             (self.messages.send_of[rows], ~low), (self.timed.before[rows], ~low), (self.cause[rows], low)
         ):  # fmt: skip

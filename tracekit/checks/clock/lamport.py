@@ -27,6 +27,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.candidates import Candidates
 from tracekit.order.matching import NOBODY
 from tracekit.results import Violation
+from tracekit.sets import isin
 from tracekit.trace.schema import Kind
 from tracekit.words import count
 
@@ -100,7 +101,7 @@ def unmatched(clocks: LamportClocks) -> Finding:
         "narrowed by the exact amounts of the clocks": int(narrowed.sum()),
     }
     rows = found.receives[none]
-    rows = rows[~np.isin(rows, clocks.errors.at)]
+    rows = rows[~isin(rows, clocks.errors.at)]
     explained, why = execution.derive(Channels).missing(Kind.SEND, rows)
     return never(
         Facts(rows), lambda i: _violation(clocks, int(rows[i])), explained,

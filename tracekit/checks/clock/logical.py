@@ -4,7 +4,7 @@ told from what follows from it."""
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -19,9 +19,10 @@ from tracekit.checks.rows import Rows
 from tracekit.checks.rules import Finding, together
 from tracekit.checks.silence import Silence
 from tracekit.execution import Execution
+from tracekit.immutable import immutable, immutable_value
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.sets import difference
+from tracekit.sets import difference, order_by
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)
@@ -46,7 +47,7 @@ FAR = 1 << 40
 """More events than are ever missing between two others."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Errors(Facts):
     """Wrong timestamps, and wrong places (seq); the same event has at most one of each.
 
@@ -104,7 +105,7 @@ class Errors(Facts):
             return numbers
         rows, count = self.at[numbers], self.consequences[numbers]
         many, clock = np.where(count >= ENOUGH, -count, 0), execution.happens_before.lamport(rows)
-        return numbers[np.lexsort((execution.program_order.index[rows], clock, many))]
+        return numbers[order_by(many, clock, execution.program_order.index[rows])]
 
 
 def errors_of(rows: Int64, code: Int64, component: Int64 | None = None) -> Errors:
@@ -159,7 +160,7 @@ def explained_by_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
     return errors.caused_by(cause)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Account:
     """What is wrong with an event's timestamp.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -11,13 +11,14 @@ from numpy.typing import NDArray
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.clock.convention import clear
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
 from tracekit.sets import unique
 from tracekit.trace.schema import Kind
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Timed:
     """Timestamps in program order.
 

@@ -3,7 +3,7 @@ partial ordering"; Mattern 1989, "Virtual time and global states of distributed 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 
@@ -30,11 +30,12 @@ from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.facts import Facts, spans
 from tracekit.checks.rules import Finding, rule
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.kernels.clocks import STARTED
 from tracekit.kernels.engine import kernels
 from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
-from tracekit.sets import difference
+from tracekit.sets import difference, isin
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
@@ -154,7 +155,7 @@ class VectorClocks(CountingClocks):
         tick leaves no trace. A Lamport clock may show that there was no room for so many.
         """
         rows, kind, before = errors.at, self.trace.kind[errors.at], self.timed.before[errors.at]
-        own, high = self.trace.process[rows] == errors.component, np.isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
+        own, high = self.trace.process[rows] == errors.component, isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
         grown = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
         counted = grown - self.convention.must[kind] > self.timed.missed[rows]
         counted &= grown - self.convention.must[kind] <= self.missing_between(before, rows)
@@ -173,7 +174,7 @@ class VectorClocks(CountingClocks):
         event at another process that claimed to know of them.
         """
         cause, component = errors.cause.copy(), errors.component
-        high = np.isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
+        high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
         own = self.trace.process[errors.at] == component
         for reference in (self.sends(errors.at), self.timed.before[errors.at]):
             at = among(errors.at, reference)
@@ -247,7 +248,7 @@ class VectorClocks(CountingClocks):
         return Account(sentence, [r for r in (earlier, send) if r >= 0], facts)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Known(Facts):
     """Events that know another one, which contradicts them. component: its process; other: its row, -1 where it was not
     recorded; follows: whether one of the two processes has a clock that is wrong by itself."""

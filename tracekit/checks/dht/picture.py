@@ -9,6 +9,7 @@ import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.dht.ring import IN, OUT, Ring
+from tracekit.sets import order_by
 
 MOST = 16
 """Nodes of one ring."""
@@ -56,11 +57,7 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
     copies = copies[_until(ring, copies.at, at)][::-1].first("process", "key")
     holders = copies.process[copies.held]
     concerned = {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")} if last else set()
-    near = (
-        np.argsort(abs(states.node - position), kind="stable")[:MOST]
-        if position >= 0
-        else np.arange(len(states))[:MOST]
-    )
+    near = order_by(abs(states.node - position))[:MOST] if position >= 0 else np.arange(len(states))[:MOST]
     found = []
     for k in np.sort(near).tolist():
         process, since = int(states.process[k]), int(states.at[k])

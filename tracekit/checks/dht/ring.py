@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -15,7 +15,8 @@ from tracekit.checks.facts import Facts
 from tracekit.checks.real_time import RealTime
 from tracekit.checks.recorded import not_recorded
 from tracekit.checks.timeline import Timeline
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.schema import Kind
 
 POSITIONS = ("dht.node", "dht.successor", "dht.predecessor", "dht.owner", "dht.position")
@@ -24,7 +25,7 @@ IN, OUT, MAYBE_IN = 1, 0, -1
 STATUSES = {"member": IN, "left": OUT}
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class States(Facts):
     """What nodes record of themselves: node after node, each in program order. life: a number for the process and its
     start. known: whether others know the node, so that lookups must find it. changed: whether anything is new."""
@@ -38,7 +39,7 @@ class States(Facts):
     changed: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Spans(Facts):
     """Times during which a node certainly was part of the ring, or certainly was not: from one event to another."""
 
@@ -47,7 +48,7 @@ class Spans(Facts):
     process: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Stays(Spans):
     """Times on the ring. gone: after which event the node may have left, as it says itself later, or where its process
     stopped; -1: nowhere."""
@@ -55,7 +56,7 @@ class Stays(Spans):
     gone: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Calls(Facts):
     """Lookups at their end. began: where they began. node: the one that was found."""
 
@@ -65,7 +66,7 @@ class Calls(Facts):
     node: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Moves(Calls):
     """Copies made in a rebalancing. node: the host's first one at or after the key, of all that it ever had. arc: a
     number for the nodes that the key lies between."""
@@ -74,7 +75,7 @@ class Moves(Calls):
     arc: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Copies(Facts):
     """Keys at hosts. held: whether the host has the key from there on."""
 
@@ -83,7 +84,7 @@ class Copies(Facts):
     held: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Puts(Facts):
     """Acknowledged keys, and how many copies each was promised; -1: not recorded."""
 
@@ -151,7 +152,7 @@ class Ring(Timeline):
         """See `States`."""
         node = self.rank("dht.node")
         at = np.flatnonzero(self.named("dht.state") & (node >= 0))
-        at = at[np.argsort(node[at], kind="stable")]
+        at = at[order_by(node[at])]
         successor, predecessor = self.rank("dht.successor")[at], self.rank("dht.predecessor")[at]
         status = self.texts("dht.status", lambda text: STATUSES.get(text, MAYBE_IN), at)
         unsaid = ~self.present("dht.status")[at]
@@ -214,7 +215,7 @@ class Ring(Timeline):
         """Shape (names,): hosts that have left, or crashed for good: what they hold does not count."""
         latest = self.states[np.argsort(-self.states.at)].first("process")
         crashed = self.kind(Kind.CRASH)[self.last[latest.process]] & self.whole[latest.process]
-        return np.isin(np.arange(len(self.names)), latest.process[crashed | (latest.member == OUT)])
+        return isin(np.arange(len(self.names)), latest.process[crashed | (latest.member == OUT)])
 
     def throughout(self, nodes: Stays, since: Int64, until: Int64) -> Answers:
         """Whether nodes were on the ring from one event to another, pair by pair. MAYBE: they were there before, and
@@ -235,7 +236,7 @@ class Ring(Timeline):
         """Where the calls began that some events are part of; -1: not recorded. Processes may number their own calls:
         the last one of the same process counts, else the only one with that number."""
         begins = np.flatnonzero(self.named(name) & (self.call >= 0))
-        begins = np.append(begins[np.argsort(self.call[begins], kind="stable")], -1)
+        begins = np.append(begins[order_by(self.call[begins])], -1)
         calls, mine, width = self.call[begins[:-1]], self.call[at], len(self.rows)
         latest = begins[np.searchsorted(calls * width + begins[:-1], mine * width + at) - 1]
         own = (latest >= self.begin[at]) & (self.call[latest] == mine) & (mine >= 0)
@@ -255,7 +256,7 @@ class Ring(Timeline):
         """Copies made in rebalancings whose beginning is recorded."""
         position = self.rank("dht.position")
         at = np.flatnonzero(self.named("dht.store") & (position >= 0))
-        at = at[np.isin(self.process[at], self.states.process)]
+        at = at[isin(self.process[at], self.states.process)]
         began = self.begun("dht.rebalance", at)
         at, began = at[began >= 0], began[began >= 0]
         host, nodes = self.process[at], self.final
@@ -278,7 +279,7 @@ class Ring(Timeline):
     def puts(self) -> Puts:
         """Each acknowledged key once, but for those that were deleted."""
         deleted = unique(self.key[self.named("dht.delete")])
-        at = np.flatnonzero(self.named("dht.put") & (self.key >= 0) & ~np.isin(self.key, deleted))
+        at = np.flatnonzero(self.named("dht.put") & (self.key >= 0) & ~isin(self.key, deleted))
         return Puts(at, self.key[at], self.numbers("dht.replicas")[at]).first("key")
 
     @cached_property
@@ -338,7 +339,7 @@ class Ring(Timeline):
         stored, keyed = self.named("dht.store"), self.key >= 0
         silent = ~self.attending | ~self.records(stored & keyed) | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
-        unknown = unique(self.members.successor[~np.isin(self.members.successor, self.states.node)])
+        unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
         return int(silent.sum()) + max((self.trace.run.n or 0) - len(known), int((unknown >= 0).sum()))
 
     @cached_property

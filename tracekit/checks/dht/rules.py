@@ -19,6 +19,7 @@ from tracekit.checks.facts import Facts, spans
 from tracekit.checks.rules import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
+from tracekit.sets import isin
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
 
@@ -122,7 +123,7 @@ def one_ring(ring: Ring) -> Finding:
 @dht_rule("dht.replication", "key", "dht.key", "dht.replicas", applies=occurs("dht.put"))
 def replication(ring: Ring) -> Finding:
     """Once the ring is settled, every key has its copies, or one on every host if there are fewer."""
-    on_ring = ring.held[np.isin(ring.held.process, ring.hosts)]
+    on_ring = ring.held[isin(ring.held.process, ring.hosts)]
     puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]  # what is lost is the next rule's concern
     copies, most = _number(on_ring, puts), _number(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
     needed = np.minimum(puts.replicas, len(ring.hosts))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 
@@ -10,11 +10,13 @@ from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
 from tracekit.checks.facts import Facts
 from tracekit.checks.lock.events import END, EXTEND, Events, Locks
 from tracekit.checks.real_time import FAR, RealTime
+from tracekit.immutable import immutable
+from tracekit.sets import isin
 
 MILLION = 1_000_000
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Ends(Facts):
     """Moments at which holdings end. `at` is the event that tells of it.
 
@@ -62,7 +64,7 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     absolute = (length < 0) & locks.present("lock.expires_ns")[events.at] & locks.present("time_ns")[events.at]
     length = np.where(absolute, np.maximum(expires - own, 0), length)
     told = (length >= 0) & (events.what != END)
-    chosen = np.flatnonzero(told | ((events.what == EXTEND) & np.isin(events.holding, events.holding[told])))
+    chosen = np.flatnonzero(told | ((events.what == EXTEND) & isin(events.holding, events.holding[told])))
     events, length, told = events[chosen], length[chosen], told[chosen]
     found = Ends.between(events.at, events.holding, events.process, events.at, np.full(len(events), -1))
     found.renewed[:-1] = np.where(np.diff(found.holding) == 0, found.at[1:], -1)

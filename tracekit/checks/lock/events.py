@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -13,8 +12,9 @@ from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
 from tracekit.checks.facts import Facts
 from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import difference
+from tracekit.sets import difference, isin
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
@@ -29,7 +29,7 @@ ACQUIRE, RELEASE = ("acquire", "lock"), ("release", "unlock")
 """Operations of clients."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Events(Facts):
     """Events that say who has a lock, or had it until then.
 
@@ -49,7 +49,7 @@ class Events(Facts):
     holding: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Calls(Facts):
     """Operations of clients by which they get a lock or give it back; `at`: where they are answered, else asked for.
 
@@ -195,7 +195,7 @@ def among(column: Column, *texts: str) -> Bool:
     """Where a column has one of some texts."""
     if column.texts is None:
         return np.zeros(len(column), np.bool_)
-    return column.present & np.isin(column.values, [column.code(text) for text in texts])
+    return column.present & isin(column.values, [column.code(text) for text in texts])
 
 
 def acquires(execution: Execution) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -13,11 +13,12 @@ from tracekit.checks.lock.ends import Ends, leases
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, UNCLEAR, Events, Locks
 from tracekit.checks.real_time import RealTime
 from tracekit.execution import Execution
-from tracekit.sets import difference, unique
+from tracekit.immutable import immutable
+from tracekit.sets import difference, factorize, isin, order_by, unique
 from tracekit.trace.schema import Kind
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Holding(Facts):
     """Somebody's having a lock; `at` is the first event that shows it.
 
@@ -61,7 +62,7 @@ class Holdings:
         number = np.full(len(events), -1)
         number[heads.holding] = np.arange(len(heads))
         events = replace(events, holding=number[events.holding]).by("holding")
-        begun = np.isin(np.arange(len(heads)), events.holding[events.what == GRANT])
+        begun = isin(np.arange(len(heads)), events.holding[events.what == GRANT])
         self.events = events
         self.all = Holding(heads.at, heads.process, heads.lock, heads.holder, heads.token, begun, self._sure(heads))
         known = events[events.holding >= 0]
@@ -118,7 +119,7 @@ class Holdings:
         locks, events = self.locks, self.events
         stated = events[locks.mode[events.at] >= 0]
         elsewhere = difference(locks.holder[locks.mode > EXCLUSIVE], stated.holder)
-        mode = np.where(np.isin(self.all.holder, elsewhere), UNCLEAR, EXCLUSIVE)
+        mode = np.where(isin(self.all.holder, elsewhere), UNCLEAR, EXCLUSIVE)
         stated = stated[stated.holding >= 0].first("holding")
         mode[stated.holding] = locks.mode[stated.at]
         return mode
@@ -127,13 +128,13 @@ class Holdings:
     def ended_by_mode(self) -> Bool:
         """Holdings with an end that states their mode, so that no grant of the other mode had replaced them."""
         ends = self.events[(self.events.what == END) & (self.locks.mode[self.events.at] >= 0)]
-        return np.isin(np.arange(len(self)), ends.holding)
+        return isin(np.arange(len(self)), ends.holding)
 
     @cached_property
     def void(self) -> Bool:
         """Leases that ended as they began."""
         ends = self.ends[(self.ends.late <= self.time.reading[self.ends.at]) & (self.ends.renewed < 0)]
-        found: Bool = np.isin(np.arange(len(self)), ends.holding)
+        found: Bool = isin(np.arange(len(self)), ends.holding)
         return found
 
     @cached_property
@@ -146,8 +147,8 @@ class Holdings:
     @cached_property
     def by_holder(self) -> tuple[Int64, Int64]:
         """A number for the lock and holder of each holding, a multiple of h + 1; and the holdings sorted by it."""
-        whose = np.unique(self.all.codes("lock", "holder"), return_inverse=True)[1] * (len(self) + 1)
-        return whose, np.argsort(whose, kind="stable")
+        whose = factorize(self.all.codes("lock", "holder"))[1] * (len(self) + 1)
+        return whose, order_by(whose)
 
     def holders(self, *which: int) -> tuple[str, ...]:
         """The names of who has some holdings."""
@@ -181,7 +182,7 @@ class Holdings:
         who grants locks to others."""
         events, locks = self.events, self.locks
         takers = unique(locks.process[locks.named("lock.acquire")])
-        serves = locks.kind(Kind.SEND)[events.at] | (~np.isin(events.process, takers) & (len(takers) > 0))
+        serves = locks.kind(Kind.SEND)[events.at] | (~isin(events.process, takers) & (len(takers) > 0))
         to_nobody = (events.what == GRANT) & ~locks.present("lock.holder")[events.at] & serves
         found: Bool = (locks.unnamed[events.at] | to_nobody) & bool(self.given_back)
         return found
@@ -189,7 +190,7 @@ class Holdings:
     @cached_property
     def vague_ones(self) -> Bool:
         """Shape (h + 1,): holdings that such events show; the last one, -1, stands for none."""
-        found: Bool = np.isin(np.arange(len(self) + 1), self.events.holding[self.vague])
+        found: Bool = isin(np.arange(len(self) + 1), self.events.holding[self.vague])
         return found
 
     @property
@@ -210,7 +211,7 @@ class Holdings:
 
 def identified(events: Events) -> Bool:
     """Which events are about locks whose events all have tokens, so that those with one token belong together."""
-    named: Bool = ~np.isin(events.lock, events.lock[events.token < 0])
+    named: Bool = ~isin(events.lock, events.lock[events.token < 0])
     return named
 
 
@@ -230,9 +231,9 @@ def _numbered(events: Events, mode: Int64) -> Events:
     total -= np.append(0, total)[alike.bounds[:-1]][of]
     lowest = np.minimum.accumulate(total - of * (2 * n + 1)) + of * (2 * n + 1)
     depth = total - np.minimum(lowest, 0)
-    before = np.where(np.isin(np.arange(n), alike.bounds), 0, np.roll(depth, 1))
+    before = np.where(isin(np.arange(n), alike.bounds), 0, np.roll(depth, 1))
     key = np.where(tokens, events.token, np.where(ends, before, depth))
-    by = np.lexsort((key, of))
+    by = order_by(of, key)
     events, key, of, tokens = events[by], key[by], of[by], tokens[by]
     new = np.ones(n, np.bool_)
     new[1:] = (np.diff(of) != 0) | (np.diff(key) != 0)

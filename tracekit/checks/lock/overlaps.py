@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
@@ -11,7 +9,8 @@ from tracekit.checks.facts import Facts, spans
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.recorded import missing_rows
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, unique
 
 PAIRS = 5_000_000
 """How many pairs of holdings are compared at most; what would need more is not decided."""
@@ -19,7 +18,7 @@ GIVEN_BACK = ("lock.leave", "lock.release_request", "lock.release_message", "loc
 """Events that show that locks are given back before their leases end."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Overlaps(Facts):
     """Each holding, against the later ones of other holders; a shared one only against those that are not.
 
@@ -151,8 +150,8 @@ def _ended_unseen(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> 
     """
     mine, events, ends = holdings.all[which], holdings.events, holdings.ends
     missed = may_have_missed(holdings, holdings.given_back, mine.process, mine.holder, at)
-    missed &= ~np.isin(which, events.holding[events.what == END])
-    leased = missed & np.isin(which, ends.holding[~ends.recorded])
+    missed &= ~isin(which, events.holding[events.what == END])
+    leased = missed & isin(which, ends.holding[~ends.recorded])
     if holdings.locks.trace.names & set(GIVEN_BACK):
         return missed
     case, again = mine[leased].joined(holdings.all, "lock", "holder")
@@ -171,7 +170,7 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
     locks, events = holdings.locks, holdings.events
     if not holdings.given_back:
         return np.zeros(len(at), np.bool_)
-    quiet = ~np.isin(np.arange(len(locks.names)), locks.process[locks.named(name)]) | locks.lacking
+    quiet = ~isin(np.arange(len(locks.names)), locks.process[locks.named(name)]) | locks.lacking
     last = locks.execution.program_order.starts[1:] - 1
 
     def silent(process: Int64) -> Bool:
@@ -197,7 +196,7 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> B
     mine, locks = holdings.all[which], holdings.locks
     last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
     ends = np.array([bool(locks.trace.run.coverage.get(name, {}).get("end")) for name in locks.names], np.bool_)
-    leased = np.isin(which, holdings.ends.holding[~holdings.ends.recorded])  # for so long, whatever becomes of it
+    leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])  # for so long, whatever becomes of it
     alone = (mine.process == mine.holder) & ~leased & bool(holdings.given_back)
     silent: Bool = alone & ~ends[mine.process] & ~holdings.time.before(at, last)
     return silent
@@ -237,4 +236,4 @@ def certain(holdings: Holdings, found: Overlaps) -> Bool:
     second, after = holdings.all.at[clear.other[case]], ends[end]
     once = (after.process == holdings.locks.process[second]) | (after.process == after.holder)
     proven = clear.holding[case[once & holdings.time.before(second, after.at)]]
-    return np.isin(found.holding, proven)
+    return isin(found.holding, proven)

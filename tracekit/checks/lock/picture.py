@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from tracekit.checks.lock.events import SHARED, Locks
 from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.checks.real_time import FAR
+from tracekit.sets import isin, order_by
 
 SHOWN = 12
 
@@ -19,7 +20,7 @@ def holdings_around(locks: Locks, places: Sequence[int]) -> dict[str, Any] | Non
     """The holdings of the lock around a violation, and its other events as moments; None where nothing puts them
     in one order."""
     readings = [locks.execution.derive(decided), locks.execution.derive(held)]
-    found = max(readings, key=lambda one: int(np.isin(places, one.all.at).sum()))
+    found = max(readings, key=lambda one: int(isin(places, one.all.at).sum()))
     last = places[-1]
     if found.time.clock:
         reading, known = found.time.reading, found.time.known
@@ -28,9 +29,9 @@ def holdings_around(locks: Locks, places: Sequence[int]) -> dict[str, Any] | Non
     if not len(found) or not known[list(places)].all():
         return None
     same = np.flatnonzero((found.all.lock == locks.lock[last]) & known[found.all.at])
-    if not found.time.clock and not known[found.ends.at[np.isin(found.ends.holding, same)]].all():
+    if not found.time.clock and not known[found.ends.at[isin(found.ends.holding, same)]].all():
         return None
-    nearest = same[np.argsort(np.abs(reading[found.all.at[same]] - reading[last]), kind="stable")[:SHOWN]]
+    nearest = same[order_by(np.abs(reading[found.all.at[same]] - reading[last]))[:SHOWN]]
     shown = [_holding(locks, found, reading, int(which), last) for which in nearest]
     shown += [_moment(locks, at, int(reading[at]), at == last) for at in places if at not in found.all.at[nearest]]
     shown.sort(key=lambda one: int(one["start"]))

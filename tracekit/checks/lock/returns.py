@@ -2,20 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
 from tracekit.checks.facts import Facts
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.lock.overlaps import granted_again, may_have_missed
+from tracekit.immutable import immutable
+from tracekit.sets import isin
 
 PAIRS = 5_000_000
 """How many pairs of releases and holdings are compared at most; what would need more is not decided."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Returns(Facts):
     """Where a lock is given back.
 
@@ -89,4 +89,4 @@ def _may_have(holdings: Holdings, given: Returns) -> Bool:
     calls = calls[np.where(calls.gets, calls.done != NO, calls.done == YES)].by("process", "lock", "at")
     before, after = calls[:-1], calls[1:]
     got = before.gets & (before.process == after.process) & (before.lock == after.lock)
-    return np.isin(given.at, after.at[got])
+    return isin(given.at, after.at[got])

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -16,7 +16,9 @@ from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_open
 from tracekit.checks.lock.returns import returns, rightful
 from tracekit.checks.rules import Finding, every, one, rule, together
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.sets import factorize
 from tracekit.trace.schema import Kind
 from tracekit.words import count, duration
 
@@ -100,7 +102,7 @@ def owner_release(locks: Locks) -> Finding:
 # Leases (Gray & Cheriton 1989)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Extensions(Facts):
     """Where a service extends a lease; `expired`: where it had recorded that this is over; -1: nowhere."""
 
@@ -180,7 +182,7 @@ def _rates(holdings: Holdings) -> tuple[str, ...]:
 # Numbers that only grow
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Numbered(Facts):
     """Grants or writes of one lock with their numbers (fencing tokens, timestamps), in the order in which they came.
 
@@ -196,8 +198,8 @@ class _Numbered(Facts):
 
 def _largest(found: _Numbered) -> Int64:
     """Of each sequence, the first that had the largest number so far. found: sequence after sequence. O(n log n)."""
-    rank = np.unique(found.number, return_inverse=True)[1]
-    top = np.maximum.accumulate(np.unique(found.sequence, return_inverse=True)[1] * (len(found) + 1) + rank)
+    rank = factorize(found.number)[1]
+    top = np.maximum.accumulate(factorize(found.sequence)[1] * (len(found) + 1) + rank)
     return np.maximum.accumulate(np.where(np.diff(top, prepend=-1) > 0, np.arange(len(found)), 0))
 
 

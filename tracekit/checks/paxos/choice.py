@@ -8,15 +8,15 @@ later ballot, the same rule would have been broken before.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import numpy as np
 
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64
 from tracekit.checks.paxos.steps import Acceptors, Steps
+from tracekit.immutable import immutable
+from tracekit.sets import order_by
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Choices:
     """Proposals, and what acceptors had accepted under lower ballots.
 
@@ -80,7 +80,7 @@ def _known_since(proposals: Steps, ballots: Steps) -> Int64:
 
 def _before_with_same_value(proposals: Steps) -> Int64:
     """The highest lower ballot of a proposal of the same value; -1: none."""
-    order = np.lexsort((proposals.ballot, proposals.value, proposals.instance))
+    order = order_by(proposals.instance, proposals.value, proposals.ballot)
     same = (np.diff(proposals.instance[order]) == 0) & (np.diff(proposals.value[order]) == 0)
     before = np.full(len(proposals), -1)
     before[order[1:][same]] = proposals.ballot[order[:-1][same]]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -13,8 +13,9 @@ from tracekit.checks.facts import NOT_KNOWN, differing
 from tracekit.checks.paxos.choice import choices
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
 from tracekit.checks.rules import Finding, every, one, rule
+from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import difference, unique
+from tracekit.sets import difference, isin, order_by, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import listed
 
@@ -85,7 +86,7 @@ def agreement(paxos: Paxos) -> Finding:
         votes[paxos.disputed[votes.instance]],
         paxos.in_file_order(learned[paxos.disputed[learned.instance]]),
     )
-    votes = votes[(votes.value >= 0) & np.isin(votes.process, group.members)]
+    votes = votes[(votes.value >= 0) & isin(votes.process, group.members)]
     ballots = votes.first("instance", "ballot", "value", "process").per("instance", "ballot", "value")
     counted = group.declared and not group.reason
     chosen = ballots.where((np.diff(ballots.bounds) >= group.majority) & counted)
@@ -126,7 +127,7 @@ def agreement(paxos: Paxos) -> Finding:
 # 2.2 Choosing a value
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Act(Steps):
     """A promise or an acceptance.
 
@@ -189,7 +190,7 @@ def _acts(paxos: Paxos) -> _Act:
     states = states.per("process", "instance").facts
     same = np.append(False, np.diff(states.codes("process", "instance")) == 0)[: len(states)]
     before = np.where(same, np.roll(states.at, 1), NOT_KNOWN)
-    changed = (~same | (states.ballot != np.roll(states.ballot, 1))) & ~np.isin(states.at, accepted.at)
+    changed = (~same | (states.ballot != np.roll(states.ballot, 1))) & ~isin(states.at, accepted.at)
     promises = paxos.own(paxos.promises).by("at")
     stated, first = paxos.promised >= 0, promises.first("process", "instance", "ballot")
     promises = promises[stated[promises.at]] + first[~stated[first.at]]
@@ -204,7 +205,7 @@ def _highest_promise(promises: Steps, acts: _Act, until: Int64) -> Int64:
     when = np.append(2 * promises.at, 2 * until + 1)
 
     def highest(steps: Steps) -> Int64:
-        order = np.lexsort((when, steps.codes("process", "instance")))
+        order = order_by(steps.codes("process", "instance"), when)
         key, ballot = steps.codes("process", "instance", "ballot")[order], np.empty(len(steps), np.int64)
         top = np.maximum.accumulate(np.where(key == np.maximum.accumulate(key), np.arange(len(key)), 0))
         ballot[order] = steps.ballot[order[top]]
@@ -221,7 +222,7 @@ def _highest_promise(promises: Steps, acts: _Act, until: Int64) -> Int64:
 def value_choice(paxos: Paxos) -> Finding:
     """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance has its value."""
     group, votes = paxos.acceptors, paxos.acceptances
-    proposals, votes = paxos.proposals, votes[np.isin(votes.process, group.members)]
+    proposals, votes = paxos.proposals, votes[isin(votes.process, group.members)]
     reasons = paxos.incomplete("paxos.accept", "paxos.accepted") + paxos.unvalued + (group.reason,) * bool(group.reason)
     if len(proposals) and not len(votes):
         return Finding(0, reasons=reasons or ("no acceptance is recorded, so nothing can be said to bind a proposal",))
@@ -346,8 +347,8 @@ def _votes(paxos: Paxos, cases: Steps, steps: Steps, on: tuple[str, ...], record
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")
     votes[case, proposers.process[of]] = np.maximum(votes[case, proposers.process[of]], MAYBE)
-    named = np.isin(number, case[np.isin(proposers.process[of], group.members)])
-    nameless = (cases.ballot >= 0) & ~named & ((group.unnamed > 0) | ~np.isin(number, case))
+    named = isin(number, case[isin(proposers.process[of], group.members)])
+    nameless = (cases.ballot >= 0) & ~named & ((group.unnamed > 0) | ~isin(number, case))
     unnamed = np.repeat(np.where(hears, NO, MAYBE)[:, None], group.unnamed, axis=1)
     return np.hstack([votes[:, group.members], unnamed, np.where(nameless, MAYBE, NO)[:, None]])
 
@@ -362,10 +363,8 @@ def _pairs(cases: Steps, steps: Steps, *on: str) -> tuple[Int64, Int64]:
 
 def _describe_request(paxos: Paxos, request: Steps) -> Violation:
     group, ballot, name = paxos.acceptors, request.ballot[0], paxos.name(request.at[0])
-    mine = paxos.promises[
-        (paxos.promises.ballot == ballot) & np.isin(paxos.promises.instance, [request.instance[0], ALL])
-    ]
-    mine = mine[np.isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])].first("process")
+    mine = paxos.promises[(paxos.promises.ballot == ballot) & isin(paxos.promises.instance, [request.instance[0], ALL])]
+    mine = mine[isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])].first("process")
     promised = [paxos.names[process] for process in mine.process]
     return paxos.violation(
         "proposed-without-quorum",
@@ -378,7 +377,7 @@ def _describe_request(paxos: Paxos, request: Steps) -> Violation:
 
 def _describe_learned(paxos: Paxos, learned: Steps) -> Violation:
     group, votes, at = paxos.acceptors, paxos.acceptances, learned.at[0]
-    votes = votes[votes.among(learned, "instance", "value") & np.isin(votes.process, group.members)]
+    votes = votes[votes.among(learned, "instance", "value") & isin(votes.process, group.members)]
     votes = votes[paxos.happened(votes.at, np.full(len(votes), at))].first("ballot", "process")
     ballots = votes.per("ballot")
     best = ballots[int(np.argmax(np.diff(ballots.bounds)))] if len(ballots) else votes

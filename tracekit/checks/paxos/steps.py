@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -16,7 +16,8 @@ from tracekit.checks.recorded import not_recorded
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
 
@@ -33,7 +34,7 @@ OF_ONE_INSTANCE = ("paxos.accept", "paxos.accepted", "paxos.learn", "paxos.chose
 """Events that are about a single instance; those of phase 1 may be about all."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps(Facts):
     """Who did what, one sort of steps a relation: promised a ballot, accepted a proposal, learned a value.
 
@@ -49,7 +50,7 @@ class Steps(Facts):
     value: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Acceptors:
     """Who accepts; a majority is a quorum.
 
@@ -129,7 +130,7 @@ class Paxos(Timeline):
         )
         ballots: list[int] = []
         for steps, verb, row in told:
-            here = steps[np.isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
+            here = steps[isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
             here = here.first("process", "ballot", "value").by("ballot", "process")[:STEPS]
             ballots += here.ballot.tolist()
             for at, process, ballot, value in zip(here.at, here.process, here.ballot, here.value, strict=True):
@@ -164,7 +165,7 @@ class Paxos(Timeline):
         ballot = np.where((promised := self.promised) >= 0, promised, self.ballot)
         for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
         names_some = self.shows(codes >= 0)[self.process]
-        for_all &= names_some | np.isin(ballot, ballot[for_all & names_some])
+        for_all &= names_some | isin(ballot, ballot[for_all & names_some])
         return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
 
     @cached_property
@@ -235,7 +236,7 @@ class Paxos(Timeline):
         """Accept requests by proposer, who may not be known; those sent before those received."""
         found = self._steps(self.named("paxos.accept"), self.speaker, self.ballot, self.proposed)
         found = found[(found.instance >= 0) & (found.ballot >= 0) & (found.value >= 0)]
-        return found[np.argsort(self.kind(Kind.RECEIVE)[found.at], kind="stable")]
+        return found[order_by(self.kind(Kind.RECEIVE)[found.at])]
 
     @cached_property
     def proposals(self) -> Steps:
@@ -301,7 +302,7 @@ class Paxos(Timeline):
     def unvalued(self) -> tuple[str, ...]:
         """A reason where it is not known which value was accepted."""
         lacking = self.acceptances[self.acceptances.value < 0]
-        at = np.isin(np.arange(len(self.rows)), lacking.at)
+        at = isin(np.arange(len(self.rows)), lacking.at)
         return (f"which value was accepted is missing at {self._some(at)} (paxos.value)",) if len(lacking) else ()
 
     # In words
@@ -380,6 +381,6 @@ class Paxos(Timeline):
         for_others[which[steps.process[which] != asked.process[of]]] = True
         received, sent = self.kind(Kind.RECEIVE)[steps.at], self.kind(Kind.SEND)[steps.at]
         shown = (self.named(request)[steps.at] & received) | (self.named(answer)[steps.at] & (sent | for_others))
-        told = np.isin(np.arange(len(self.rows)), steps.at[shown])
+        told = isin(np.arange(len(self.rows)), steps.at[shown])
         lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))
         return self.shows(told) & ~self.shows(lost)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -15,7 +14,8 @@ from tracekit.checks.recorded import not_recorded
 from tracekit.checks.table import Table
 from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.sets import unique
+from tracekit.immutable import immutable
+from tracekit.sets import isin, unique
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
@@ -31,7 +31,7 @@ OF_VIEWS = ("pbft.view_change", "pbft.new_view", "pbft.enter_view")
 VOTES = ("pbft.pre_prepare", "pbft.prepare", "pbft.commit")
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Messages(Facts):
     """Signed messages, once where they are sent and once where they are received.
 
@@ -48,7 +48,7 @@ class Messages(Facts):
     digest: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Entries(Facts):
     """What new views list: a request for a sequence number, and the view in which it was prepared (else 0)."""
 
@@ -57,7 +57,7 @@ class Entries(Facts):
     digest: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Contradictions(Facts):
     """Two messages of one phase that a replica signed for the same view and sequence number, about different requests.
 
@@ -244,7 +244,7 @@ class Pbft(Timeline):
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._is_whole(name, at)]]
         known: Bool = self.starts & self.records(named & self.kind(Kind.RECEIVE))
-        return known & ~np.isin(np.arange(len(self.names)), lacking)
+        return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property
     def starts(self) -> Bool:

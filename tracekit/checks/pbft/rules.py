@@ -11,7 +11,7 @@ from tracekit.checks.facts import NOT_KNOWN, differing
 from tracekit.checks.pbft.messages import Messages, Pbft
 from tracekit.checks.rules import Finding, every, never, one, rule, together
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import both, count, listed
 
@@ -27,7 +27,7 @@ MISSING = "its process may have received messages that are not recorded (it reco
 def resilience(p: Pbft) -> Finding:
     """At most f of n replicas are faulty, and n is at least 3f + 1."""
     last = np.append(p.first[1:], True)[: len(p.rows)] & p.kind(Kind.CRASH)
-    last &= np.isin(p.process, p.process[p.named("pbft.init", "pbft.prepare", "pbft.commit")])
+    last &= isin(p.process, p.process[p.named("pbft.init", "pbft.prepare", "pbft.commit")])
     wrong = dict.fromkeys(p.byzantine, "Byzantine")
     for why, codes in (
         ("contradicted itself", p.contradictions.signer),
@@ -208,10 +208,10 @@ def _signed(
     claim, vote = claim[counted], vote[counted]
     signers = np.bincount(claim, minlength=len(claims))
     # Its own message may not be recorded
-    own = np.isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (but == claims.process)
+    own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (but == claims.process)
     own |= p.records(p.named(name) & ~p.kind(Kind.RECEIVE))[claims.process]
     # Where no message ever matches, digests may be of batches in one place and of requests in the other
-    comparable = np.isin(claims.process, claims.process[claim])
+    comparable = isin(claims.process, claims.process[claim])
     sure = comparable & p.hears(name)[claims.process] & (p.enough(signers + ~own, others) == NO)
     return np.where(p.enough(signers, others) == YES, YES, np.where(sure, NO, MAYBE))
 
@@ -223,7 +223,7 @@ def _with(signers: list[str], what: str) -> str:
 def _witness(p: Pbft, claim: Messages, votes: Messages, but: int = NOT_KNOWN) -> tuple[list[str], Int64]:
     """Who had signed a matching message, and the places of these messages: of others all, of the replica itself one."""
     mine = votes[votes.among(claim, "process", *MATCH) & (votes.at < claim.at[0]) & (votes.signer != but)]
-    again = (mine.signer == claim.process[0]) & ~np.isin(mine.at, mine.first("signer").at)
+    again = (mine.signer == claim.process[0]) & ~isin(mine.at, mine.first("signer").at)
     return [p.names[code] for code in dict.fromkeys(mine.signer.tolist())], mine.at[~again][:8]
 
 

@@ -10,6 +10,7 @@ from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
 from tracekit.checks.pbft.messages import Entries, Messages, Pbft
 from tracekit.checks.rules import Finding, every, never, rule, together
 from tracekit.results import Violation
+from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
 
@@ -50,7 +51,7 @@ def _new_views(p: Pbft) -> Messages:
     own = p.honest[views.signer]
     views = replace(views, process=np.where(own, views.signer, views.process))
     views = p.in_file_order(views[own | (p.honest[views.process] & views.among(entered, "process", "view"))])
-    return views[np.argsort(p.kind(Kind.RECEIVE)[views.at], kind="stable")].first("process", "view").by("at")
+    return views[order_by(p.kind(Kind.RECEIVE)[views.at])].first("process", "view").by("at")
 
 
 def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
@@ -59,8 +60,8 @@ def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
     stable = p.numbers("pbft.stable")
     (prepared, reported), (new, begun) = p.listed_in(at, "prepared"), p.listed_in(at, "new")
     known = reported & begun & (stable[at] >= 0)
-    prepared, new = (e[np.isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new))
-    latest = prepared[np.lexsort((-prepared.view, prepared.sequence, prepared.at))].first("at", "sequence")
+    prepared, new = (e[isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new))
+    latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first("at", "sequence")
     # Two requests are prepared for a number in one view only if too many replicas are Byzantine; then either will do
     latest_too = prepared[prepared.among(latest, "at", "sequence", "view")]
     kept = latest_too[latest_too.among(new, "at", "sequence", "digest")]

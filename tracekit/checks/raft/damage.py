@@ -8,6 +8,7 @@ from tracekit.checks.answers import NO, YES
 from tracekit.checks.raft.logs import SHORT
 from tracekit.checks.raft.state import Raft
 from tracekit.kernels.raft import DEPTH, TERM
+from tracekit.sets import isin
 from tracekit.words import listed
 
 
@@ -46,7 +47,7 @@ def _possible(raft: Raft, at: int, entry: int) -> str:
         if int(logs.entries(seen[rival], index)[0]) in (entry, -1) or last[rival][0] <= logs.nodes[entry, TERM]:
             continue
         electors = [v for v in sorted(last) if v != rival and last[v] <= last[rival]]
-        votes = np.where(np.isin(np.arange(len(raft.names)), [rival, *electors]), YES, NO)
+        votes = np.where(isin(np.arange(len(raft.names)), [rival, *electors]), YES, NO)
         if raft.voters.quorum(np.array([at]), votes[None, :])[0] == YES:
             name, others = raft.names[rival], listed([raft.names[v] for v in electors])
             return (

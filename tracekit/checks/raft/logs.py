@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +9,7 @@ import numpy as np
 
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64, equal, unless
 from tracekit.checks.facts import Facts
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.raft import (
     AGREES,
@@ -49,7 +49,7 @@ SHORT = -2
 """Instead of an entry: the log ends before the index."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Changes(Facts):
     """Where logs changed.
 
@@ -65,7 +65,7 @@ class Changes(Facts):
     agrees: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Entries(Facts):
     """Entries that some log had, where each was first written.
 
@@ -82,7 +82,7 @@ class Entries(Facts):
     inner: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Committed(Facts):
     """Where more of a log, or another log, became known to be committed.
 
@@ -99,7 +99,7 @@ class Committed(Facts):
     term: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Applied(Facts):
     """Entries applied to the state machine, or known to be committed (then with the `entry` of the logs)."""
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -12,8 +11,9 @@ import numpy as np
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64, answer, majority
 from tracekit.checks.facts import Facts
 from tracekit.checks.recorded import recorded
+from tracekit.immutable import immutable
 from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.columns import Column
 from tracekit.words import listed
 
@@ -60,7 +60,7 @@ class Configuration(NamedTuple):
         return ", and ".join(f"{len(g) // 2 + 1} of {listed([names[v] for v in g])}" for g in groups)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Listed(Facts):
     """Configurations in logs: at which `index`, as which `entry` of the logs; `new` is a code."""
 
@@ -93,9 +93,9 @@ class Members:
             at, lists = raft.groups("raft.voters", "raft.voters_outgoing")
             codes = np.array([*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1])[at]
             # Where a log changed without a record of it, the voters may have changed as well
-            lost = np.isin(np.arange(len(codes)), raft.logs.changes.at[raft.logs.changes.agrees < 0]) | raft.logs.stale
+            lost = isin(np.arange(len(codes)), raft.logs.changes.at[raft.logs.changes.agrees < 0]) | raft.logs.stale
             used = raft.carried(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
-            silent = ~np.isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
+            silent = ~isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
             self.used = np.where((used == 0) | (silent & self._joint), -1, used)
 
     def _code(self, configuration: Configuration) -> int:

@@ -23,7 +23,7 @@ from tracekit.checks.raft.votes import Votes, answered_votes, candidacies, may_h
 from tracekit.checks.recorded import recorded
 from tracekit.checks.rules import Finding, every, one, rule
 from tracekit.results import Violation
-from tracekit.sets import union, unique
+from tracekit.sets import isin, order_by, union, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import both, count, listed
 
@@ -66,7 +66,7 @@ def election_safety(raft: Raft) -> Finding:
     def describe(leaders: Leaders) -> Violation:
         names, term = [raft.name(at) for at in leaders.at], leaders.term[0]
         if len(raft.moment):  # the one that came last broke the rule
-            leaders = leaders[np.argsort(raft.moment[leaders.at], kind="stable")]
+            leaders = leaders[order_by(raft.moment[leaders.at])]
         return raft.violation(
             "two-leaders-in-term",
             f"{listed(names)} {'both' if len(names) == 2 else 'all'} led term {term}. A term has at most one leader.",
@@ -122,7 +122,7 @@ def leader_quorum(raft: Raft) -> Finding:
         name, names = raft.name(at), [raft.names[v] for v in voters]
         elected = f"with the votes of {listed(names)} only" if names else "without any vote"
         given = (raft.votes.term == term) & (raft.votes.candidate == won.process[case])
-        given &= np.isin(raft.votes.voter, voters) & (raft.votes.at != at)
+        given &= isin(raft.votes.voter, voters) & (raft.votes.at != at)
         return raft.violation(
             "leader-without-quorum",
             f"{name} became leader of term {term} {elected}; it needs {group.needs(raft.names)}.",
@@ -582,7 +582,7 @@ def snapshot_safety(raft: Raft) -> Finding:
     def disputed(facts: Any, column: str) -> Any:
         """Which snapshots have another value there than somebody else at their index."""
         groups = facts.per("index")
-        return np.isin(found.index, groups.where(groups.differ(column)).facts.index) & (found.columns[column] >= 0)
+        return isin(found.index, groups.where(groups.differ(column)).facts.index) & (found.columns[column] >= 0)
 
     kinds = {
         "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(found.at),

@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from tracekit.checks.answers import YES, Answers, Bool, Int64, answer, unless
 from tracekit.checks.facts import Facts
+from tracekit.immutable import immutable
 from tracekit.kernels.raft import DEPTH
-from tracekit.sets import unique
+from tracekit.sets import isin, unique
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
     from tracekit.checks.raft.state import Raft
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Snapshots(Facts):
     """Where a process takes a snapshot of its own state (`taken`) or installs one: of its last entry, and its state."""
 
@@ -27,7 +27,7 @@ class Snapshots(Facts):
     taken: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class LastEntry(Facts):
     """What somebody recorded of the entry at an index: its term. stated: by an event, and not by a log as rebuilt."""
 
@@ -36,7 +36,7 @@ class LastEntry(Facts):
     stated: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Progress(Facts):
     """How far a process was when it installed a snapshot that says less; `at` -1: it does not."""
 
@@ -55,7 +55,7 @@ def recorded_snapshots(raft: Raft) -> Snapshots:
 def last_entries(raft: Raft, found: Snapshots) -> LastEntry:
     """What snapshots, applications and committed logs say of the entries at which snapshots end."""
     wanted, logs = unique(found.index), raft.logs
-    applied = raft.applied[np.isin(raft.applied.index, wanted) & (raft.applied.term >= 0)]
+    applied = raft.applied[isin(raft.applied.index, wanted) & (raft.applied.term >= 0)]
     said = LastEntry(found.at, found.index, found.term, found.at >= 0)
     said += LastEntry(applied.at, applied.index, applied.term, applied.at >= 0)
     heads = logs.heads()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
@@ -20,8 +19,9 @@ from tracekit.checks.raft.votes import Votes, recorded_votes
 from tracekit.checks.rules import Finding, every
 from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import union
+from tracekit.sets import isin, union
 from tracekit.trace.schema import Kind
 
 NOBODY = NO_ROLE = -2
@@ -47,7 +47,7 @@ def occurs(fields: tuple[str, ...], event: str) -> Callable[[Execution], bool]:
     )
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Leaders(Facts):
     """Where a process is first seen to lead a term.
 
@@ -63,7 +63,7 @@ class Leaders(Facts):
     stated: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Commits(Facts):
     """Where a leader raises its commit index, which it does by counting copies. What it had learned before it won is
     not among them.
@@ -112,7 +112,7 @@ class Raft(Timeline):
         term = self.carried(recorded, recorded >= 0)
         before = self.before(self.carried(role, role >= 0))
         goes_on = (before == LEADER) | ((before == CANDIDATE) & (self._received_terms <= term))
-        another = np.isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~goes_on
+        another = isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~goes_on
         return self.carried(np.where(another, -1, recorded), another | (recorded >= 0))
 
     @cached_property
@@ -175,7 +175,7 @@ class Raft(Timeline):
     @cached_property
     def campaigns(self) -> Bool:
         """Whether the process stands for election or leads."""
-        return np.isin(self.role, (CANDIDATE, LEADER))
+        return isin(self.role, (CANDIDATE, LEADER))
 
     @cached_property
     def leads(self) -> Bool:
@@ -281,16 +281,20 @@ class Raft(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Roles that Raft does not have, indexes below 1."""
+        return tuple(reason for name, reason in self._unreadable.items() if name in needs)
+
+    @cached_property
+    def _unreadable(self) -> dict[str, str]:
         start = self.numbers("raft.log_from")
-        reasons = []
+        reasons = {}
         for name, odd, why in (
             ("raft.role", self._role_field == NO_ROLE, f", which is none of {', '.join(ROLES)}"),
             ("raft.log_from", (start < 1) & (start != -1), ": the first entry has index 1"),
         ):
-            if name in needs and odd.any():
+            if odd.any():
                 at = int(np.argmax(odd))
-                reasons.append(f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}")
-        return tuple(reasons)
+                reasons[name] = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
+        return reasons
 
     @cached_property
     def logs(self) -> Logs:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.facts import Facts
+from tracekit.immutable import immutable
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 REQUEST, ANSWER = "raft.request_vote", "raft.request_vote_response"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Votes(Facts):
     """Who voted for whom, and where the recording first shows it.
 
@@ -34,7 +35,7 @@ class Votes(Facts):
     stated: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Candidacy(Facts):
     """How a candidate's log ended in the term of its election; `asked`: as its request says."""
 
@@ -45,7 +46,7 @@ class Candidacy(Facts):
     asked: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Answer(Facts):
     """An answer that a candidate received, perhaps a vote: who sent it, or in which term, is not recorded."""
 
@@ -127,6 +128,6 @@ def candidacies(raft: Raft, votes: Votes) -> Candidacy:
     found += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
     vote, of = votes.joined(found, "candidate", "term")
     rank = found.asked[of] * (1 + (found.at[of] == votes.at[vote]))
-    order, chosen = np.lexsort([found.last_index[of], found.last_term[of], rank]), np.zeros(len(votes), np.int64)
+    order, chosen = order_by(rank, found.last_term[of], found.last_index[of]), np.zeros(len(votes), np.int64)
     chosen[vote[order]] = of[order]  # the last one stays
     return found[chosen]

@@ -8,10 +8,11 @@ and so on.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+
+from tracekit.immutable import immutable_value
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Timed:
     """A span of a request: when it began and ended, and whether its caller waited for it as for an answer."""
 
@@ -20,7 +21,7 @@ class Timed:
     answers: bool = False
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Share:
     """What a span has of the path: when it was on it (by its caller's clock), and the time that was its own."""
 

@@ -16,6 +16,7 @@ from tracekit.execution import Execution, Options
 from tracekit.order.spans import combined, roots
 from tracekit.registry import check
 from tracekit.results import CheckResult, Violation
+from tracekit.sets import order_by
 from tracekit.words import count, duration, listed
 
 LISTED, KEPT = 3, 20
@@ -114,7 +115,7 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
         return "", {"early": 0}, ()
     by: dict[str, int] = {}
     pairs = combined(*(r.codes("span.service", r.begin[some]) for some in (called, r.family.caused_by[called])))
-    order = np.argsort(-early, kind="stable")
+    order = order_by(-early)
     for worst in order[np.sort(np.unique(pairs[order], return_index=True)[1])[:KEPT]].tolist():
         ends = (r.service(int(s)) for s in (called[worst], r.family.caused_by[called[worst]]))
         by["{} from {}".format(*ends)] = int(early[worst])
@@ -148,7 +149,7 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
 
 def retried(group: Int64, start: Int64, end: Int64, failed: Bool) -> Bool:
     """Which calls began after the one before them in their group had ended in an error."""
-    order = np.lexsort((start, group))
+    order = order_by(group, start)
     before, after = order[:-1], order[1:]
     again = np.zeros(len(group), np.bool_)
     again[after] = (group[before] == group[after]) & failed[before] & (end[before] <= start[after])
@@ -203,7 +204,7 @@ def _counted(r: Requests, spans: Int64, words: Callable[[int], str]) -> Sequence
     )
     _, first, times = np.unique(kinds, return_index=True, return_counts=True)
     found: Counter[str] = Counter()
-    for k in np.argsort(-times, kind="stable")[:1000].tolist():
+    for k in order_by(-times)[:1000].tolist():
         found[words(int(spans[first[k]]))] += int(times[k])
     common = found.most_common(KEPT)
     rest = len(spans) - sum(number for _, number in common)

@@ -12,6 +12,7 @@ from tracekit.checks.rules import Finding, every
 from tracekit.checks.snapshot.reading import EVENTS, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Notes, Pairs
 from tracekit.results import Violation
+from tracekit.sets import isin
 from tracekit.words import listed
 
 
@@ -44,7 +45,7 @@ def forbid(
         events = np.concatenate([places[column] for column in shown.split()])
         return breach(s, anomaly, c[[i]], sentence, events, names(i) if names else s.called(chosen).to_pylist())
 
-    answers = answer(~np.isin(np.arange(len(c)), channel))
+    answers = answer(~isin(np.arange(len(c)), channel))
     return every(c, unless(doubt, answers), describe, why, certain=~missing & certain)
 
 

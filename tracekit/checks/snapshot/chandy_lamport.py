@@ -6,14 +6,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-import numpy as np
-
 from tracekit.checks.rules import Finding, rule
 from tracekit.checks.snapshot.breaches import forbid
 from tracekit.checks.snapshot.channel_states import as_recorded, listing
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels
+from tracekit.sets import order_by
 
 
 @rule(
@@ -53,7 +52,7 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
 
 def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 3: if q has not recorded its state when it receives a marker, q records it then, before it goes on."""
-    c = c[np.argsort(c.marker_received, kind="stable")].first("snapshot", "receiver")
+    c = c[order_by(c.marker_received)].first("snapshot", "receiver")
     state, marker, further = c.receiver_recorded, c.marker_received, c.went_on
     yield forbid(
         s, c, "recorded-late",

@@ -13,6 +13,7 @@ from tracekit.checks.rules import Finding
 from tracekit.checks.snapshot.breaches import forbid
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Pairs
+from tracekit.sets import factorize, isin
 
 
 def listing(s: Snapshots, c: Channels) -> Channels:
@@ -32,13 +33,13 @@ def as_recorded(s: Snapshots, c: Channels, there: Pairs, which: str, reordered: 
     names, was_there = pa.concat_arrays([called, listed]), np.arange(len(called) + len(listed)) < len(called)
     of = np.append(channel, np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded)))
     code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
-    alike = np.unique(of * (len(code) + 1) + code, return_inverse=True)[1]
+    alike = factorize(of * (len(code) + 1) + code)[1]
     missed = np.bincount(alike[was_there], minlength=len(code)) - np.bincount(alike[~was_there], minlength=len(code))
     lacking, added = was_there & (missed[alike] > 0), ~was_there & (missed[alike] < 0)
 
     def some(chosen: Bool) -> Bool:
         """Which channels have any of these messages."""
-        return np.isin(np.arange(len(c)), of[chosen])
+        return isin(np.arange(len(c)), of[chosen])
 
     # A process that lists messages by unknown names may mean recorded ones
     strange, nameless = added.copy(), np.append(~s.has_name(s.computation[message]), np.full(len(listed), False))
@@ -63,5 +64,5 @@ def as_recorded(s: Snapshots, c: Channels, there: Pairs, which: str, reordered: 
     if reordered:
         compared = ~(some(lacking) | some(added))[of]
         here, there_too = np.flatnonzero(compared & was_there), np.flatnonzero(compared & ~was_there)
-        moved = np.isin(np.arange(len(c)), of[here[code[here] != code[there_too]]])
+        moved = isin(np.arange(len(c)), of[here[code[here] != code[there_too]]])
         yield forbid(s, c, "channel-out-of-order", reordered, shown, moved, names=s.names_in(c))

@@ -16,7 +16,7 @@ from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.sets import isin, order_by, unique
 from tracekit.trace.schema import Kind
 from tracekit.words import count, listed
 
@@ -63,8 +63,8 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     id, value, stated = s.coded("snapshot.id"), s.numbers("snapshot.value"), s.present("snapshot.value")
     at = unique(np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded]))
     silent = at[~stated[at] & (s.sizes(at) != 0)]  # an empty channel holds nothing
-    cases = whole[~np.isin(whole.snapshot, id[silent]) & (len(s.totals) == 1)].first("snapshot")
-    at, held = at[np.isin(id[at], cases.snapshot) & stated[at]], np.zeros(len(cases), np.int64)
+    cases = whole[~isin(whole.snapshot, id[silent]) & (len(s.totals) == 1)].first("snapshot")
+    at, held = at[isin(id[at], cases.snapshot) & stated[at]], np.zeros(len(cases), np.int64)
     np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
     strangers = bool((np.minimum(s.computation.sender, s.computation.receiver) < 0).any())
 
@@ -73,7 +73,7 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
         return breach(s, "total-not-conserved", cases[[i]], sentence, at[id[at] == cases.snapshot[i]][:4])
 
     return every(
-        cases, unless(strangers, answer(np.isin(held, s.totals))), describe, "another process may have taken part"
+        cases, unless(strangers, answer(isin(held, s.totals))), describe, "another process may have taken part"
     )
 
 
@@ -85,7 +85,7 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[str] = (
     if s.cyclic:
         return Finding(0)
     missing = np.maximum(np.maximum(c.sender_recorded, c.receiver_recorded), c.channel_recorded) == NEVER
-    whole = c[~np.isin(c.snapshot, c.snapshot[missing])]
+    whole = c[~isin(c.snapshot, c.snapshot[missing])]
     complete, in_flight = len(unique(whole.snapshot)), int(s.sizes(whole.channel_recorded).clip(0).sum())
     facts = {"unfinished": len(unique(c.snapshot)) - complete, "messages recorded in channels": in_flight}
     facts |= {"conserved total": int(s.totals[0])} if len(s.totals) == 1 else {}
@@ -165,7 +165,7 @@ def _linearized(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tu
     number, at = spans(np.minimum(begin + begun, ends), begin + ended)
     own = s.own[at] | (s.trace.kind[s.rows[at]] == Kind.FAULT)
     number, at = number[~own], at[~own]
-    order_of = np.lexsort((s.rows[at], order.lamport(s.rows[at])))
+    order_of = order_by(order.lamport(s.rows[at]), s.rows[at])
     number, at = number[order_of], at[order_of]
     inside = at < ends[number]
     return at[inside], at[~inside]

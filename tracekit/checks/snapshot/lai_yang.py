@@ -7,7 +7,6 @@ numbered, and so are colours: a message is red for the snapshots up to its colou
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
 
 import numpy as np
 
@@ -19,6 +18,7 @@ from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.sets import difference
 from tracekit.words import count
 
@@ -49,7 +49,7 @@ def _not_recorded(s: Snapshots) -> Iterator[str]:
         yield f"{first} does not say whether its state includes the last message received (snapshot.before_receive)"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Colored(Notes):
     """Messages of a wrong colour for a snapshot, and where the processes at both ends recorded their states for it."""
 

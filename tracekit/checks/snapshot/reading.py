@@ -16,7 +16,7 @@ from tracekit.checks.recorded import not_recorded
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Messages, Notes, Pairs, Traffic
 from tracekit.checks.timeline import Timeline
 from tracekit.order.matching import Origin
-from tracekit.sets import union, unique
+from tracekit.sets import isin, union, unique
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.words import count
@@ -144,7 +144,7 @@ class Snapshots(Timeline):
         """How many first events of each process its recorded state has: a cut, through the processes that have one."""
         states = self.notes["sender_recorded"]
         names = {code: self.value("snapshot.id", at) for code, at in zip(states.snapshot, states.at, strict=True)}
-        own = states[np.isin(states.snapshot, [code for code, name in names.items() if name == facts.get("snapshot")])]
+        own = states[isin(states.snapshot, [code for code, name in names.items() if name == facts.get("snapshot")])]
         if not len(own) or len(self.notes["marker_sent"]) > CROSSING:
             return None
         first, starts = self.end_of_state(own.at), self.execution.program_order.starts
@@ -178,7 +178,7 @@ class Snapshots(Timeline):
         """Shape (names,): processes that take part in snapshots."""
         at = np.flatnonzero(self.own)
         named = [self.process[at], self.peer[at], self._channel_from(at), *self.declared]
-        return np.isin(np.arange(len(self.names)), np.concatenate(named))
+        return isin(np.arange(len(self.names)), np.concatenate(named))
 
     @cached_property
     def _exchanged(self) -> tuple[Messages, Messages]:
@@ -186,13 +186,13 @@ class Snapshots(Timeline):
         matched, unreceived = self.execution.messages, self.kind(Kind.SEND)
         receipts = np.flatnonzero(self.kind(Kind.RECEIVE))
         sends = matched.send_of[self.rows[receipts]]
-        sends[np.isin(self.rows[receipts], matched.uncertain)] = -1
+        sends[isin(self.rows[receipts], matched.uncertain)] = -1
         sent = np.where(sends >= 0, self.places[sends], receipts)
         if matched.origin is Origin.MATCHED:  # a marker at the place of another message: some are not recorded
             channel = self.process[sent] * len(self.names) + self.process[receipts]
-            wrong = np.isin(channel, channel[self.own[sent] != self.own[receipts]])
+            wrong = isin(channel, channel[self.own[sent] != self.own[receipts]])
             sends, sent = np.where(wrong, -1, sends), np.where(wrong, receipts, sent)
-        again = np.isin(self.rows[receipts], matched.repeated)
+        again = isin(self.rows[receipts], matched.repeated)
         unreceived[sent] = False
         others = np.flatnonzero(unreceived)
         at, end = np.append(sent, others), np.append(receipts, others)
@@ -275,7 +275,7 @@ class Snapshots(Timeline):
         """Shape (names,): processes that list some message by a recorded name; others may call messages otherwise."""
         notes = self.notes["channel_recorded"]
         receiver = np.repeat(notes.receiver, np.maximum(self.sizes(notes.at), 0))
-        return np.isin(np.arange(len(self.names)), receiver[self.is_called(self.listed_names(notes.at))])
+        return isin(np.arange(len(self.names)), receiver[self.is_called(self.listed_names(notes.at))])
 
     def names_in(self, c: Channels) -> Callable[[int], list[str]]:
         """The names that the recorded state of a channel lists, by the number of the channel."""
@@ -294,7 +294,7 @@ class Snapshots(Timeline):
     @cached_property
     def started(self) -> Bool:
         """Shape (names,): processes whose first recorded event is their start."""
-        return np.isin(np.arange(len(self.names)), self.process[self.first & self.named(INIT)])
+        return isin(np.arange(len(self.names)), self.process[self.first & self.named(INIT)])
 
     def tells(self, sort: str) -> Bool:
         """Shape (names,): processes that record every event of a sort: others, each with what it is about."""
@@ -302,7 +302,7 @@ class Snapshots(Timeline):
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
         vague[self.notes[sort].at] = False
-        known: Bool = self.records(happened) & ~np.isin(np.arange(len(self.names)), self.process[vague])
+        known: Bool = self.records(happened) & ~isin(np.arange(len(self.names)), self.process[vague])
         return known & self.started if event.first else known
 
     @cached_property
@@ -311,7 +311,7 @@ class Snapshots(Timeline):
         sent, names = self.computation, self.texts("name")
         number, received = np.flatnonzero(sent.received == NEVER), sent.received < NEVER
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
-        evident = np.isin(sort[number], sort[received]) & ~np.isin(sent.receiver[number], sent.receiver[sent.stray])
+        evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
         lost: Int64 = number[evident & np.append(self.covered & self.started, False)[sent.receiver[number]]]
         return lost
 
@@ -327,8 +327,8 @@ class Snapshots(Timeline):
         sent, under_way = self.computation, self.computation.received == NEVER
         received = ~under_way
         under_way[self.lost] = False
-        sends = np.isin(c.sender, sent.sender[~sent.stray]) & ~np.isin(c.sender, sent.sender[sent.stray])
-        receives = np.isin(c.receiver, sent.receiver[received]) & ~np.isin(c.receiver, sent.receiver[under_way])
+        sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
+        receives = isin(c.receiver, sent.receiver[received]) & ~isin(c.receiver, sent.receiver[under_way])
         whole: Bool = sends & receives & self.covered[c.sender] & self.covered[c.receiver]
         return whole
 

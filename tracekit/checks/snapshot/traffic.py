@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import pairwise
 
 import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.facts import Facts, spans
+from tracekit.immutable import immutable
+from tracekit.sets import order_by
 
 NEVER = 1 << 62
 """The place of an event that is not recorded: behind all others."""
@@ -16,7 +17,7 @@ Pairs = tuple[Int64, Int64]
 """Numbers of channels, and of messages on them."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Notes(Facts):
     """What a recording says of a channel in a snapshot; of a process's own state, sender and receiver are that one."""
 
@@ -25,7 +26,7 @@ class Notes(Facts):
     receiver: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Channels(Notes):
     """Every channel in every snapshot, with the places of events about it; `NEVER` where none is recorded.
 
@@ -46,7 +47,7 @@ class Channels(Notes):
     went_on: Int64
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Messages(Facts):
     """Messages. at: the place of the send; of a stray, whose send is not known, that of the receipt.
 
@@ -78,7 +79,7 @@ class Traffic:
         self._processes, self._width = processes, events + 2
         known = np.flatnonzero(~messages.stray)
         keys = self._keys(messages, messages.at)[known]
-        order = np.argsort(keys, kind="stable")
+        order = order_by(keys)
         self._numbers, self._sent = known[order], keys[order]
         self._received, channel = messages.received[self._numbers], self._sent - self._sent % self._width
         # The latest receipt so far on each channel, and the earliest one from here on: neither ever falls

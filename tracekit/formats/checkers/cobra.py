@@ -15,6 +15,7 @@ from tracekit.errors import TracekitError
 from tracekit.formats.checkers.sessions import Steps, damaged, unpacked
 from tracekit.formats.text import read_binary
 from tracekit.registry import Format
+from tracekit.sets import isin
 from tracekit.trace.columns import Column, Int64
 from tracekit.trace.trace import Trace
 from tracekit.words import count
@@ -69,7 +70,7 @@ def read(path: Path) -> list[Trace]:
     tables = [_steps(log) for log in logs]
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
     txn, write, key, version = np.concatenate(tables, axis=1)
-    value = Column(version, (write == 1) | ~np.isin(version, (INITIAL, ABSENT)))
+    value = Column(version, (write == 1) | ~isin(version, (INITIAL, ABSENT)))
     steps = Steps(session, txn * len(logs) + session, write == 1, Column(key), value)
     return [steps.trace(path, "nil", [log.stem for log in logs])]
 
@@ -87,7 +88,7 @@ def _steps(log: Path) -> Int64:
     step = (letter == ord("R")) | (letter == ord("W"))
     ends, write = ends[step], letter[step] == ord("W")
     version, key = unpacked(data, ends - 24, ">i8"), unpacked(data, ends - 16, ">i8")
-    signal = ~write & np.isin(version, COLLECTOR) & (unpacked(data, ends - 32, ">i8") == INITIAL)
+    signal = ~write & isin(version, COLLECTOR) & (unpacked(data, ends - 32, ">i8") == INITIAL)
     return np.stack([np.cumsum(~step)[step], write, key, version])[:, ~signal]
 
 

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
 from tracekit.registry import Format
+from tracekit.sets import isin, order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
@@ -75,7 +76,7 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
     twice = np.repeat(np.arange(len(rows)), 2)
     invoke = np.arange(2 * len(rows)) % 2 == 0
     time = numbers[:, 1:].reshape(-1)
-    adding = np.isin(methods, ADDING)[twice] if rows else np.zeros(0, np.bool_)
+    adding = isin(methods, ADDING)[twice] if rows else np.zeros(0, np.bool_)
     value = numbers[twice, 0]
     columns = {
         "process": coded([f"op{line}" for line in lines.tolist()], twice),
@@ -96,7 +97,7 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
 
 def _ranks(time: Int64, invoke: NDArray[np.bool_]) -> Int64:
     """Shape (n,): the rank of each event by time, ends before starts; equal events have equal ranks. O(n log n)."""
-    order = np.lexsort((invoke, time))
+    order = order_by(time, invoke)
     new = np.ones(len(order), np.bool_)
     new[1:] = (np.diff(time[order]) != 0) | (np.diff(invoke[order].astype(np.int8)) != 0)
     ranks = np.empty(len(order), np.int64)

@@ -13,6 +13,7 @@ import pyarrow as pa
 from tracekit.formats.checkers.sessions import Steps, Text, begins_with, column, integers
 from tracekit.formats.text import read_bytes
 from tracekit.registry import Format
+from tracekit.sets import order_by
 from tracekit.trace.columns import Int64, numbers_of, texts_of
 from tracekit.trace.trace import Trace
 
@@ -33,7 +34,7 @@ def read(path: Path) -> list[Trace]:
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
     names = _by_appearance(number.values) * len(at) + session.values
     txn = _by_appearance(np.where(aborted, -1 - np.arange(len(at)), names))
-    order = np.argsort(txn, kind="stable")
+    order = order_by(txn)
     steps = Steps(
         session.values[order], txn[order], text.has(b"w", at[order]), integers(keys).take(order),
         integers(values).take(order), aborted[order], text.count(b"\n", at)[order] + 1,

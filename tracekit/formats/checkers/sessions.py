@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
@@ -17,13 +16,14 @@ from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
 from tracekit.formats.text import coded, constant, first_line
+from tracekit.immutable import immutable, immutable_value
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Bool, Column, Int64, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Steps:
     """Reads and writes, all of shape (n,). Those of a transaction stand together, and a session's in its order.
 
@@ -68,7 +68,7 @@ class Steps:
         return assemble(columns, at=str(path), path=str(path), run=Run(model=f"rw-register:initial={initial}"))
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Text:
     """A text that is known to be well-formed, so that single characters tell its parts apart."""
 

@@ -27,6 +27,7 @@ from tracekit.formats.drafts.log_columns import LogColumns, Mask, Tables, assign
 from tracekit.formats.logs.moments import nanoseconds
 from tracekit.formats.logs.statements import BOUNDS
 from tracekit.formats.logs.templates import MEANING
+from tracekit.sets import order_by
 
 NOTHING = re.compile(r"(?i)\b(?:404|nil|null|none|miss|not.?found)\b")
 """In the line of a read: it has an answer, though no column has a value."""
@@ -272,7 +273,7 @@ class _Calls:
         who = log.table.column(client).codes[rows] if client else np.arange(len(rows))
 
         def misfits(start: Any, end: Any) -> tuple[int, int]:
-            order = np.lexsort((start, who))
+            order = order_by(who, start)
             overlap = (start[order][1:] < end[order][:-1]) & (np.diff(who[order]) == 0)
             return int(overlap.sum()), int((np.diff(end) < 0).sum())
 

@@ -7,7 +7,7 @@ import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +28,7 @@ from tracekit.formats.logs.templates import compile_template
 from tracekit.formats.logs.values import Values
 from tracekit.formats.shipped import FORMATS
 from tracekit.formats.text import BINARY, Rejects, collector_paused, first_line, read_bytes, shorten
+from tracekit.immutable import immutable_value
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import IGNORED, Trace
@@ -47,7 +48,7 @@ NO_CHECK = """\
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Draft:
     """A mapping for a log.
 

@@ -19,6 +19,7 @@ from tracekit.formats.logs.mapped import words_of
 from tracekit.formats.logs.rows import FILE, Table
 from tracekit.formats.logs.templates import MEANING, Template
 from tracekit.formats.text import shorten
+from tracekit.immutable import immutable_value
 from tracekit.words import clean
 
 Mask = NDArray[np.bool_]
@@ -32,7 +33,7 @@ SHOWN, WIDTH = 3, 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Tables:
     """The tables of a mapping.
 

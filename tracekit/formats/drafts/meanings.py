@@ -16,6 +16,7 @@ from tracekit.formats.drafts.log_columns import LogColumns, Tables, as_key, assi
 from tracekit.formats.drafts.protocol_columns import Fields
 from tracekit.formats.drafts.sentences import Reader, Sentence, mine, sentences_of, unread
 from tracekit.formats.logs.templates import MEANING
+from tracekit.sets import isin
 from tracekit.words import clean, count
 
 UNREAD = 8
@@ -167,8 +168,8 @@ def _message(log: LogColumns, kind: str, process: str) -> list[str]:
         values = log.table.column(path)
         first, second = values.codes[sends & values.present], values.codes[~sends & values.present]
         alone = (not len(first) or not len(second)) and len(np.unique(second)) == len(second)
-        if len(np.unique(first)) == len(first) and (alone or np.isin(second, first).mean() > 0.5):
-            if process == log.file and len(np.unique(log.log)) == 1 and np.isin(second, first).any():
+        if len(np.unique(first)) == len(first) and (alone or isin(second, first).mean() > 0.5):
+            if process == log.file and len(np.unique(log.log)) == 1 and isin(second, first).any():
                 return ["# No column says who sent and who received, so `peer` and `message` are left out."]
             return made + log.line("message", log.take(path))
     return [*made, "# No column says which receive belongs to which send, so `message` is left out."]

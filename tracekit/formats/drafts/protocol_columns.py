@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -29,9 +28,11 @@ from tracekit.formats.drafts.guesses import (
 from tracekit.formats.drafts.log_columns import FEW, LogColumns, Mask, assignment, inline
 from tracekit.formats.drafts.sentences import STATE
 from tracekit.formats.logs.templates import MEANING
+from tracekit.immutable import immutable_value
+from tracekit.sets import order_by
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Fields:
     """The lines of a mapping that fill a protocol's fields.
 
@@ -194,7 +195,7 @@ def leadership(log: LogColumns) -> Fields | None:
 def _alternate(log: LogColumns, rows: Mask) -> bool:
     """Whether no process says twice in a row that it leads."""
     who = log.log if log.log.any() else log.table.column(next(iter(log.actors(rows, "process")), log.file)).codes
-    order = np.flatnonzero(rows)[np.argsort(who[rows], kind="stable")]
+    order = np.flatnonzero(rows)[order_by(who[rows])]
     leads = log.meant("leader")[order]
     return not (leads[1:] & leads[:-1] & (np.diff(who[order]) == 0)).any()
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import field
 from itertools import compress
 
 import numpy as np
@@ -20,6 +20,7 @@ from tracekit.errors import TracekitError
 from tracekit.formats.drafts.guesses import CLOCK, COLUMNS, split_words
 from tracekit.formats.logs.templates import DURATION, QUOTED, WORD, Template, compile_template
 from tracekit.formats.logs.values import Values
+from tracekit.immutable import immutable_value
 
 MOST_SHAPES, MOST_TEMPLATES, MOST_TOKENS = 5000, 200, 120
 _TOKEN = re.compile(
@@ -45,7 +46,7 @@ LINKS = {*"=:#([{<", "on", "for", "of", "id", "is", "now", "number", "name", "th
 """What may stand between a label and its value."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Token:
     """A word, a value or a punctuation mark.
 
@@ -68,7 +69,7 @@ class Token:
         return any(re.fullmatch(pattern, word) for word in self.words)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Reading:
     """What a sentence means, the place of the word that says so, and the places of its values by their columns."""
 
@@ -77,7 +78,7 @@ class Reading:
     slots: Mapping[str, int | None] = field(default_factory=dict)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Sentence:
     """The tokens of a message; context: the words in the names of the log's columns."""
 

@@ -13,6 +13,7 @@ import numpy as np
 from tracekit.formats.etcd.server_log import Step
 from tracekit.formats.etcd.wal import Wal
 from tracekit.kernels.etcd_wal import ENTRY, STATE
+from tracekit.sets import isin
 from tracekit.trace.columns import Int64
 
 
@@ -25,12 +26,12 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     appended = np.maximum.accumulate(np.where(wal.type == ENTRY, wal.term, 0))
     earlier = np.append(-1, np.maximum.accumulate(term)[:-1])
     # The first line of a rotated log may come long after its term began, and so may a restart.
-    enters = (term > earlier) & (earlier >= 0) & np.isin(what, ("follower", "candidate"))
+    enters = (term > earlier) & (earlier >= 0) & isin(what, ("follower", "candidate"))
     latest = np.full(len(steps), len(wal))
     for which, bound in (
         (term >= 0, np.searchsorted(reached, term, side="right")),
         (enters, np.searchsorted(reached, term)),
-        (np.isin(what, ("candidate", "grants")), np.searchsorted(voted, term)),
+        (isin(what, ("candidate", "grants")), np.searchsorted(voted, term)),
         (what == "leader", np.searchsorted(appended, term)),
         (what == "start", np.searchsorted(committed, commit, side="right")),
         (last_index >= 0, np.searchsorted(committed, last_index, side="right")),

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, first_line, read_bytes
+from tracekit.immutable import immutable
 from tracekit.trace.trace import TORN, SetAsides
 
 ID, NUMBER = "[0-9a-f]{1,16}", "[0-9]{1,18}"
@@ -79,7 +79,7 @@ class Step(NamedTuple):
         return [[f"{int(n):x}" for n in group.strip("()").split()] for group in self.voters.partition("&&")[::2]]
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class ServerLog:
     """What one member logged in one file. data: the file; empty if other members wrote to it too."""
 

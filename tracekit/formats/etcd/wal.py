@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
@@ -14,8 +13,10 @@ import pyarrow as pa
 from tracekit.errors import TracekitError
 from tracekit.formats.etcd import SEGMENT_START
 from tracekit.formats.text import coded, constant, first_line, read_binary, wrong_format
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
+from tracekit.sets import factorize
 from tracekit.trace.columns import AnyColumn, Column, Int64, ListColumn
 from tracekit.trace.trace import TORN, SetAside, SetAsides
 
@@ -26,7 +27,7 @@ PUBLISHED = re.compile(rb'/0/members/([0-9a-f]{1,16})/attributes".{1,2}\{"name":
 """The command by which a member tells the cluster its name."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Segment:
     """One file. Ids are hexadecimal, as etcd prints them.
 
@@ -190,7 +191,7 @@ def _effective(records: Int64) -> Int64:
 
 def _digests(checksums: Int64) -> Column:
     """As texts of eight hexadecimal digits."""
-    distinct, codes = np.unique(checksums, return_inverse=True)
+    distinct, codes = factorize(checksums)
     digits = distinct.astype(">u4").tobytes().hex().encode()
     offsets = np.arange(0, len(digits) + 1, 8, dtype=np.int32)
     texts = pa.StringArray.from_buffers(len(distinct), pa.py_buffer(offsets), pa.py_buffer(digits))

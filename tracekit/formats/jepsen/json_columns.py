@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats.text import as_int, coded
 from tracekit.kernels.engine import Kernels
+from tracekit.sets import factorize
 from tracekit.trace.columns import Column
 
 Int64 = NDArray[np.int64]
@@ -108,7 +109,7 @@ class JsonColumn:
         texts = encoded.dictionary.to_pylist()
         integers = self.kind == INTEGER
         if integers.any():
-            distinct, places = np.unique(self.number[integers], return_inverse=True)
+            distinct, places = factorize(self.number[integers])
             codes[integers] = len(texts) + places
             texts += map(str, distinct.tolist())
         for row, text in self.other.items():
@@ -132,5 +133,5 @@ def renamed(column: Column, name: Callable[[str], str]) -> Column:
     """The column with its texts, or its numbers as texts, changed."""
     if column.texts is not None:
         return coded([name(text) for text in column.texts.to_pylist()], column.values)
-    distinct, places = np.unique(column.values, return_inverse=True)
+    distinct, places = factorize(column.values)
     return coded([name(str(n)) for n in distinct.tolist()], np.where(column.present, places, -1))

@@ -12,9 +12,10 @@ from tracekit.formats.jepsen.json_columns import JsonColumn, Source
 from tracekit.formats.jepsen.scan import BYTES_OF_WORK, canonical_edn
 from tracekit.formats.jepsen.values import transactions
 from tracekit.formats.matches import find_all, set_aside_rest, texts_at
-from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, coded, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.registry import Format
+from tracekit.sets import isin
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.schema import NEMESIS, REQUIRED
@@ -55,7 +56,7 @@ def read(path: Path) -> list[Trace]:
     if not len(spans):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     rejects = Rejects(path.name)
-    feeds = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
+    feeds = offsets_of(b"\n", data)
     set_aside_rest(data, 0, len(data), spans[:, 0], feeds, rejects, NOT_AN_EVENT)
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
     columns, bad = _columns(data, spans)
@@ -84,7 +85,7 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], Int64]:
     process, kind, f, value, error = (spans[:, LINE.groupindex[name]].copy() for name in LINE.groupindex)
     fault = _begins_with_colon(data, process)
     kinds = texts_at(data, kind)
-    failed = np.isin(kinds.values, [kinds.code("info"), kinds.code("fail")]) & ~fault
+    failed = isin(kinds.values, [kinds.code("info"), kinds.code("fail")]) & ~fault
     why = failed & _begins_with_colon(data, value)
     error[why] = value[why]
     value[why] = -1

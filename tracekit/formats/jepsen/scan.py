@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats import edn
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
+from tracekit.formats.text import offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 
@@ -67,7 +68,7 @@ class Maps:
 
     def lines(self) -> Int64:
         """Shape (n,): the line on which each map begins."""
-        feeds = np.flatnonzero(np.frombuffer(self.source.data, np.uint8) == 10)
+        feeds = offsets_of(b"\n", self.source.data)
         return np.searchsorted(feeds, self.spans[:, 0]) + 1
 
 

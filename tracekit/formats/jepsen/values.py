@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats.jepsen.json_columns import NULL, Bad, JsonColumn, Source
 from tracekit.formats.text import coded
+from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 
 Int64 = NDArray[np.int64]
@@ -51,7 +52,7 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
     offsets = np.concatenate([[0], np.cumsum(np.maximum(counts, 0))])
     items = {"f": micro_f.names(), "key": key.key(), "value": value.column()}
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
-    alike = f.present & np.isin(f.values, f.values[have])  # also the half of a call that has no value
+    alike = f.present & isin(f.values, f.values[have])  # also the half of a call that has no value
     named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.values))
     return {"txn": ListColumn(offsets, items, None if have.all() else have), "f": named_f}, have
 
@@ -59,7 +60,7 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
 def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Mask:
     """The rows of `read` and `write`; none, unless the first of their values begins as a transaction does."""
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
-    rows: Mask = f.present & np.isin(f.values, codes)
+    rows: Mask = f.present & isin(f.values, codes)
     return rows & any(FIRST_STEP.match(source.data, at) for at in spans[rows & (spans[:, 0] >= 0), 0][:1].tolist())
 
 
@@ -91,17 +92,17 @@ def independent(
     if not present.any() or not np.where(cas, (counts == 2) | (counts == 3), counts == 2)[present].all():
         return None
     data = np.frombuffer(source.data, np.uint8)
-    if np.isin(data[first[present, 0]], NESTED).any():
+    if isin(data[first[present, 0]], NESTED).any():
         return None
     keys, values = (JsonColumn.of(source, part, lambda row, reason: None) for part in (first, second))
     if (keys.kind[present] == NULL).any():
         return None
     reads = invoke & present & ~cas & (values.kind == NULL)
-    both = (counts[cas & present] == 3) | np.isin(data[second[cas & present, 0]], tuple(b"[("))
+    both = (counts[cas & present] == 3) | isin(data[second[cas & present, 0]], tuple(b"[("))
     if not (reads.any() or both.any()) or not both.all():
         return None
     key = keys.key()
-    order = np.argsort(process, kind="stable")
+    order = order_by(process)
     order = order[present[order]]
     before, after = order[:-1], order[1:]
     answered = (process[before] == process[after]) & invoke[before] & ~invoke[after]
@@ -125,5 +126,5 @@ def _as_texts(column: Column) -> tuple[list[str], Int64]:
     """The distinct values as JSON, and each row's place among them; -1 where absent."""
     if column.texts is not None:
         return column.texts.to_pylist(), column.values.astype(np.int64)
-    distinct, places = np.unique(column.values, return_inverse=True)
+    distinct, places = factorize(column.values)
     return [str(number) for number in distinct.tolist()], np.where(column.present, places, -1)

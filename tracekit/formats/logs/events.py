@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
@@ -15,6 +15,8 @@ from tracekit.formats.logs.statements import transactions
 from tracekit.formats.logs.values import Values
 from tracekit.formats.text import Rejects
 from tracekit.history.sessions import READS
+from tracekit.immutable import immutable
+from tracekit.sets import order_by
 from tracekit.trace.schema import KINDS
 from tracekit.words import duration
 
@@ -26,7 +28,7 @@ OUTCOMES = {"ok": "ok", "true": "ok", "success": "ok", "fail": "fail"}
 INVOKED, ANSWERED = ("process", "f", "key"), ("argument", "answer", "outcome", "start", "end", "duration")
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Events:
     """Events, each with the row of the log that it comes from, and their columns.
 
@@ -60,14 +62,14 @@ class Events:
         time = self.columns.get("time_ns")
         if time is None or not time.present.all() or np.diff(self.rows).all():
             return self
-        order = np.argsort(_numbers(time), kind="stable")
+        order = order_by(_numbers(time))
         return replace(self, rows=self.rows[order], columns={name: c.take(order) for name, c in self.columns.items()})
 
     def beside(self, others: Events) -> Events:
         """Both, in the order of their rows; of one row these first."""
         rows = np.concatenate([self.rows, others.rows])
         mine = np.arange(len(rows)) < len(self.rows)
-        order = np.lexsort((~mine, rows))
+        order = order_by(rows, ~mine)
         here, there = np.where(mine, np.arange(len(rows)), 0), np.where(mine, 0, np.arange(len(rows)) - len(self.rows))
         columns = {}
         for target in dict.fromkeys([*self.columns, *others.columns]):
@@ -118,7 +120,7 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     time = np.where(completion, ends, begins)
     # At one moment: what began before ends, then what takes no time, then what goes on begins.
     turn = np.where(begins == ends, 1, np.where(completion, 0, 2))
-    order = np.lexsort((completion, rows, turn, time))
+    order = order_by(time, turn, rows, completion)
     rows, completion, time = rows[order], completion[order], time[order]
     found = {name: columns[name].take(rows) for name in INVOKED if name in columns}
     found |= {
@@ -143,7 +145,7 @@ def _completions(columns: Mapping[str, Values], rows: int) -> Events:
     found = {name: values for name, values in columns.items() if name not in ANSWERED}
     found |= {"kind": _kinds(columns, rows), "time_ns": columns["end"]}
     found["value"] = given.only(~asks).or_else(got.only(~columns["f"].among(("write", "put"))))
-    order = np.argsort(_numbers(columns["end"]), kind="stable")
+    order = order_by(_numbers(columns["end"]))
     return Events(order, {name: values.take(order) for name, values in found.items()})
 
 

@@ -26,6 +26,7 @@ from tracekit.formats.logs.templates import UNFITTED
 from tracekit.formats.logs.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.sets import order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
 from tracekit.trace.schema import FIELD, KINDS, Type
@@ -286,7 +287,7 @@ class _Reader:
         one says the same, or none follows.
         """
         of = np.zeros(len(values), np.int32) if process is None else process.codes
-        order = np.argsort(of, kind="stable")
+        order = order_by(of)
         codes, places = values.codes[order], np.arange(len(values))
         first = np.searchsorted(of[order], of[order])
         last = np.maximum.accumulate(np.where(codes >= 0, places, -1))

@@ -10,7 +10,7 @@ import json
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +18,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.logs.moments import UNITS
 from tracekit.formats.logs.templates import MEANING, Template, compile_template
+from tracekit.immutable import immutable_value
 from tracekit.trace.run import Run
 from tracekit.trace.schema import REQUIRED
 
@@ -38,7 +39,7 @@ OPERATION = ("process", "f", "key", "argument", "answer", "outcome", "start", "e
 """What an operation has beside columns of a trace."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Source:
     """Where one column of the trace comes from; the page of mappings says what each option means.
 
@@ -84,7 +85,7 @@ def braces(text: str) -> list[str]:
     return re.split(r"\{([^{}]+)\}", text)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Filter:
     """Rows to keep or to leave out: whose line an expression finds something in, or whose column has some values.
 
@@ -97,7 +98,7 @@ class Filter:
     wanted: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Layout:
     """How the log is written: ``jsonl``, ``csv``, ``text`` or ``spans``.
 
@@ -128,7 +129,7 @@ class Layout:
         return {name for some in self.templates.values() for one in some for name in (MEANING, *one.expression.groups)}
 
 
-@dataclass(frozen=True)
+@immutable_value
 class MappingFile:
     """A mapping, read and checked.
 

@@ -20,7 +20,8 @@ from numpy.typing import NDArray
 from tracekit.formats.logs.mapping import Layout
 from tracekit.formats.logs.templates import UNFITTED, Template, apply_templates
 from tracekit.formats.logs.values import Values, number_or_text, parse
-from tracekit.formats.text import Rejects
+from tracekit.formats.text import Rejects, offsets_of
+from tracekit.threads import side_by_side
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import IGNORED
 
@@ -160,7 +161,7 @@ def _extract(texts: pa.Array, ways: Sequence[tuple[str, str]]) -> dict[tuple[str
         for k, (_, shape) in enumerate(ways, 1)
     )
     found = _query(texts, f"SELECT {chosen} FROM (SELECT json_extract(text, [{pointers}]) AS found FROM log)")
-    return dict(zip(ways, map(Values.of_json, found.columns), strict=True))
+    return dict(zip(ways, (side_by_side if len(texts) > SLICE else map)(Values.of_json, found.columns), strict=True))
 
 
 def _query(texts: pa.Array, query: str) -> pa.Table:
@@ -271,11 +272,11 @@ def split_lines(data: bytes, *, feeds: bool) -> tuple[Int64, pa.Array]:
 
     feeds: with their line feeds, where these do not matter; then nothing is copied.
     """
-    if b"\x1b[" in data:
+    if b"\x1b" in data:
         data = _COLOURS.sub(b"", data)
     if b"\r" in data:
         data = data.replace(b"\r\n", b"\n") if b"\n" in data else data.replace(b"\r", b"\n")
-    found = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
+    found = offsets_of(b"\n", data)
     starts, ends = np.append(0, found + 1), np.append(found, len(data))
     full = np.flatnonzero(ends > starts)
     if feeds:

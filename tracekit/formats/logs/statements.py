@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.formats.logs.values import Values
+from tracekit.sets import order_by
 
 Int64 = NDArray[np.int64]
 Mask = NDArray[np.bool_]
@@ -21,7 +22,7 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
 
     columns: of the statements, with `end` and perhaps `start`. kinds: ok, fail or info for each statement.
     """
-    order = np.lexsort((_identities(columns["transaction"]), _identities(columns["process"])))
+    order = order_by(_identities(columns["process"]), _identities(columns["transaction"]))
     of = {name: values.take(order) for name, values in columns.items()}
     f, ok, failed = of["f"], kinds.among(["ok"])[order], kinds.among(["fail"])[order]
     first, alone = _boundaries(of)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 import numpy as np
 import pyarrow as pa
@@ -12,6 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.logs.values import Values
+from tracekit.immutable import immutable_value
 
 MEANING = "meaning"
 """The column that holds the meaning of the template that a message fits."""
@@ -25,7 +25,7 @@ _VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}
 _PART = re.compile(r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.", re.DOTALL)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Template:
     """What messages of one shape mean; an empty meaning says that they mean nothing."""
 

@@ -6,7 +6,6 @@ import json
 import math
 import re
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
 from functools import cached_property
 from itertools import compress
 from typing import Any
@@ -18,6 +17,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.formats.edn import MAX_DEPTH, dumps
+from tracekit.immutable import immutable
 from tracekit.trace.columns import Column, from_arrow, numbers_of
 
 Mask = NDArray[np.bool_]
@@ -30,7 +30,7 @@ _NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|[0-9][.eE]|NaN|Infinity")
 _BRACKETS = re.compile(r'[\[\]{}]|"(?:[^"\\]|\\.)*"')
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Values:
     """One value a row.
 

@@ -7,7 +7,6 @@ import re
 import zlib
 from collections.abc import Callable, Iterator, Sized
 from contextlib import closing
-from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Any, Generic, TypeVar
 
@@ -17,6 +16,7 @@ from numpy.typing import NDArray
 
 from tracekit.errors import TracekitError
 from tracekit.formats.text import BYTE_ORDER_MARKS, SHOWN, Rejects, as_utf8, read_bytes
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 
@@ -30,7 +30,7 @@ CLOSING = {b"{": b"}", b"[": b"]"}
 T = TypeVar("T", bound=Sized)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Batch(Generic[T]):
     """Some records, in their order.
 

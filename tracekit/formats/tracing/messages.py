@@ -17,6 +17,7 @@ from tracekit.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.fields import KEY, OWNER, START, STOP, name_hash
 from tracekit.order.spans import Int64
+from tracekit.sets import isin
 from tracekit.trace.columns import numbers_of
 
 
@@ -90,7 +91,7 @@ class JsonMessages:
     def _find(self, field: Field, first: bytes) -> tuple[Int64, Int64]:
         """Owners and rows of the field's values that begin with one of some characters."""
         rows = np.flatnonzero(self.table[KEY] == name_hash(field.name.encode(), 0, len(field.name)))
-        owners, wanted = self.place[self.table[OWNER][rows]], np.isin(np.arange(256), list(first))
+        owners, wanted = self.place[self.table[OWNER][rows]], isin(np.arange(256), list(first))
         fits = (owners >= 0) & wanted[self.bytes[self.table[START][rows]]]
         return owners[fits].astype(np.int64), rows[fits]
 

@@ -14,6 +14,7 @@ import pyarrow.compute as pc
 from tracekit.formats.tracing.messages import Field, Messages, spread
 from tracekit.formats.tracing.spans import Spans
 from tracekit.order.spans import Int64, SpanKind
+from tracekit.sets import isin, order_by
 from tracekit.trace.columns import numbers_of
 
 TRACE, ID, PARENT, NAME = Field("traceId", 1), Field("spanId", 2), Field("parentSpanId", 4), Field("name", 5)
@@ -47,8 +48,8 @@ def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: 
     spans.add_columns(
         {"trace": batch.ids(TRACE), "id": batch.ids(ID), "parent": batch.ids(PARENT), "name": batch.texts(NAME),
          "error": pc.if_else(pc.equal(error, ""), None, error)},
-        {"kind": np.where(np.isin(kind, list(SpanKind)), kind, int(SpanKind.INTERNAL)), "start": start, "end": end,
-         "failed": np.where(np.isin(code, (1, 2)), code - 1, -1), "place": place, "line": line},
+        {"kind": np.where(isin(kind, list(SpanKind)), kind, int(SpanKind.INTERNAL)), "start": start, "end": end,
+         "failed": np.where(isin(code, (1, 2)), code - 1, -1), "place": place, "line": line},
     )  # fmt: skip
 
 
@@ -57,7 +58,7 @@ def _add_attributes(spans: Spans, batch: Messages, decode: Callable[[bytes], Any
     which, values = pairs.children(VALUE)
     owners, names = spans.count + owners[which], pairs.texts(KEY).take(which).dictionary_encode()
     codes, usual = numbers_of(names.indices.fill_null(-1)), (values.texts(STRING), values.integers(INTEGER))
-    order = np.argsort(codes, kind="stable")
+    order = order_by(codes)
     _, *groups = np.split(order, np.searchsorted(codes[order], np.arange(len(names.dictionary))))
     for name, rows in zip(names.dictionary.to_pylist(), groups, strict=True):
         column = next((some for typed in usual if not (some := typed.take(rows)).null_count), None)

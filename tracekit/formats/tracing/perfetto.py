@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from dataclasses import dataclass
 from itertools import count as numbers
 from pathlib import Path
 from typing import Any
@@ -17,9 +16,11 @@ import pyarrow as pa
 
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, wrong_format
 from tracekit.formats.tracing.json_records import CUT, Records, open_stream, read_block, read_records
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import Int64, combined, ordinals, roots
 from tracekit.registry import Format
+from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
@@ -132,7 +133,7 @@ def _nanoseconds(microseconds: Any) -> int:
     return time
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Slices:
     """Slices (`ENTRY`), each after the one that encloses it, which is its parent (-1: none)."""
 
@@ -142,13 +143,13 @@ class _Slices:
     @classmethod
     def of(cls, entries: Any) -> _Slices:
         loops = kernels("lanes", work=len(entries))
-        halves = entries[np.isin(entries["what"], (BEGIN, END))]
-        halves = halves[np.lexsort((halves["time"], halves["thread"]))]
+        halves = entries[isin(entries["what"], (BEGIN, END))]
+        halves = halves[order_by(halves["thread"], halves["time"])]
         opens, close = halves["what"] == BEGIN, np.full(len(halves), -1)
         loops.brackets(halves["thread"].copy(), opens, close, np.empty_like(close))
         halves["end"] = np.where(close >= 0, halves["time"][close], NEVER)
         slices = np.concatenate([entries[entries["what"] == SLICE], halves[opens]])
-        slices = slices[np.lexsort((-slices["end"], slices["time"], slices["thread"]))]
+        slices = slices[order_by(slices["thread"], slices["time"], -slices["end"])]
         parent = np.empty(len(slices), np.int64)
         loops.enclosing(slices["thread"].copy(), slices["end"].copy(), parent)
         return cls(slices, parent)
@@ -160,18 +161,18 @@ def _events(entries: Any, slices: _Slices) -> tuple[Any, Int64]:
     ended = np.flatnonzero(begins["end"] < NEVER)[::-1]  # inner slices end first
     ends = begins[ended]
     # At one moment: slices end, slices begin, a thread's other events follow as they are written, empty slices end.
-    written = ordinals(combined(np.unique(points["time"], return_inverse=True)[1], points["thread"]), points["line"])
+    written = ordinals(combined(factorize(points["time"])[1], points["thread"]), points["line"])
     turn = np.concatenate([np.full(len(begins), -1), np.where(ends["end"] > ends["time"], -2, NEVER), written])
     begins["what"], ends["what"], ends["time"] = BEGIN, END, ends["end"]
     events = np.concatenate([begins, ends, points])
-    order = np.lexsort((events["what"], turn, events["time"]))
+    order = order_by(events["time"], turn, events["what"])
     return events[order], np.concatenate([np.arange(len(begins)), ended, np.full(len(points), -1)])[order]
 
 
 def _flows(events: Any) -> tuple[Int64, Int64]:
     """Rows of sends and their receives. Ids are used again, so a flow comes from the last start with its id."""
     rows = np.flatnonzero(events["what"] >= OUT)
-    rows = rows[np.argsort(events["flow"][rows], kind="stable")]
+    rows = rows[order_by(events["flow"][rows])]
     out, flow = events["what"][rows] == OUT, events["flow"][rows]
     joined = out[:-1] & ~out[1:] & (flow[:-1] == flow[1:])
     return rows[:-1][joined], rows[1:][joined]

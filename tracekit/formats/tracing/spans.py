@@ -7,7 +7,7 @@ the client's span ends, if the server's had ended by then: a server may well go 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -19,11 +19,13 @@ from numpy.typing import NDArray
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, coded, constant, first_line, wrong_format
 from tracekit.formats.tracing.attributes import Attributes
+from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import Family, SpanKind
+from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.assemble import assemble, file_order
 from tracekit.trace.columns import AnyColumn, Column, numbers_of
 from tracekit.trace.run import Run
@@ -181,7 +183,7 @@ def _text(arrays: list[pa.Array]) -> Column:
     return Column(codes, codes >= 0 if encoded.null_count else None, encoded.dictionary)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Pairs:
     """Messages: the span that sends one, the span that takes it, and whether it is an answer."""
 
@@ -190,7 +192,7 @@ class _Pairs:
     answer: Bool
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class _Rows:
     """Events: whose span, which of `NAMES`, its kind and its message (-1: none), and who is at the other end (-1)."""
 
@@ -302,14 +304,14 @@ class _Reading:
     def _lanes(self) -> tuple[list[str], Int64]:
         """The processes, and which one each span runs at: one for each request that a service works on at a time."""
         root, _ = self.family.roots
-        trees, tree = np.unique(root, return_inverse=True)
+        trees, tree = factorize(root)
         begin = np.full(len(trees), np.iinfo(np.int64).max)
         finish = np.zeros(len(trees), np.int64)
         np.minimum.at(begin, tree, self.start)
         np.maximum.at(finish, tree, np.maximum(self.start, self.end))
         moment = np.stack([begin, finish], axis=1).ravel()
         turn = np.stack([np.ones(len(trees)), np.where(begin == finish, 2, 0)], axis=1).ravel()
-        ends = np.lexsort((turn, moment))
+        ends = order_by(moment, turn)
         owner, lane = self.family.place[trees], np.empty(len(trees), np.int64)
         free = np.full(len(self.spans.places), -1)
         found = kernels("lanes", work=len(ends)).lanes(ends, owner, lane, free, np.full(len(trees), -1))
@@ -381,7 +383,7 @@ class _Reading:
         if not backward.any():
             return trace
         program = ProgramOrder.of(trace)
-        dropped = backward & np.isin(receives, HappensBefore.of(trace, program, match(trace, program)).unordered)
+        dropped = backward & isin(receives, HappensBefore.of(trace, program, match(trace, program)).unordered)
         if not dropped.any():
             return trace
         self.inferred.append(

@@ -26,6 +26,7 @@ from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import Int64, combined, text_codes
 from tracekit.registry import Format
+from tracekit.sets import isin, order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column, from_arrow, numbers_of
 from tracekit.trace.run import Run
@@ -153,12 +154,12 @@ def _messages(trace: Trace, time: Int64) -> tuple[Int64, Int64]:
     context = combined(text_codes(trace, "span.trace", rows), text_codes(trace, "span.id", rows))
     rows = np.unique(combined(context, trace.process.astype(np.int64)), return_index=True)[1]
     arrives = numbers_of(pc.match_substring_regex(cells(trace, "name", rows), ARRIVAL))
-    order = np.lexsort((arrives, time[rows], context[rows]))
+    order = order_by(context[rows], time[rows], arrives)
     rows, arrives = rows[order], arrives[order]
     first = np.searchsorted(context[rows], context[rows])
     other = first != np.arange(len(rows))
     tied = first[other & ~arrives & (time[rows] == time[rows[first]])]  # either may be the sender
-    sent = other & ~arrives[first] & ~np.isin(first, tied)
+    sent = other & ~arrives[first] & ~isin(first, tied)
     return rows[first[sent]], rows[sent]
 
 

@@ -19,6 +19,7 @@ from tracekit.formats.zookeeper.ensemble import DISK, as_fragment
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.zookeeper import FRAME, HEADER
 from tracekit.registry import Format
+from tracekit.sets import factorize, isin
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.trace import TORN, Trace
@@ -114,13 +115,13 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     start, end = offsets[good] + FRAME, offsets[good + 1] - 1
     header = _gather(data, start, HEADER).view(RECORD)[:, 0]
     zxid, time_ms, session, kind = (header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type"))
-    kinds, which = np.unique(kind, return_inverse=True)
+    kinds, which = factorize(kind)
     operations = pa.array([OPERATIONS.get(code, f"type {code}") for code in kinds.tolist()], pa.string())
     return pa.table({
         "name": pa.repeat("zab.log", len(good)), "source": pa.repeat(path.name, len(good)), "line": good + 1,
         "time_ns": time_ms * 10**6, "zab.zxid": zxid, "zab.epoch": zxid >> 32, "zab.digest": digests[good],
         "zab.session": session, "zab.operation": operations.take(which),
-        "zab.path": _paths(data, start + HEADER, end, np.isin(kind, list(WITH_PATH))),
+        "zab.path": _paths(data, start + HEADER, end, isin(kind, list(WITH_PATH))),
     })  # fmt: skip
 
 

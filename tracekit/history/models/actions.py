@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.history.models.values import Values
+from tracekit.immutable import immutable
 
 Int64 = NDArray[np.int64]
 
@@ -41,7 +41,7 @@ class Space(Protocol):
         ...
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Calls:
     """Calls of a model with a step function, one entry an operation that has a part in the history.
 
@@ -59,7 +59,7 @@ class Calls:
     values: Values
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Actions:
     """What operations do to one object, in codes of its states; one entry an operation that has a part in the history.
 

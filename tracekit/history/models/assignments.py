@@ -17,7 +17,7 @@ from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
 from tracekit.history.models.values import ABSENT, Values, coded, frozen
 from tracekit.history.operations import Operations, Outcome
-from tracekit.sets import unique
+from tracekit.sets import factorize, unique
 
 Int64 = NDArray[np.int64]
 Bool = NDArray[np.bool_]
@@ -88,7 +88,7 @@ def assignments_of(
     effect[write] = written[write]
     append = (function == APPEND) & (outcome != Outcome.FAIL)
     effect[append], argument[append] = COMPUTED, written[append]
-    distinct, of = np.unique(written[append], return_inverse=True)
+    distinct, of = factorize(written[append])
     wrong[append] |= ~np.array([values.is_text(int(code)) for code in distinct], np.bool_)[of]
     cas = (function == CAS) & ((outcome != Outcome.FAIL) | fail_asserts)
     wrong |= _cas(values, cas, outcome, (written, invoked, returned), (equals, differs, effect))
@@ -132,7 +132,7 @@ def _cas(
     equals, differs, effect = out
     wrong = np.zeros(len(cas), np.bool_)
     places = np.flatnonzero(cas)
-    distinct, of = np.unique(written[places], return_inverse=True)
+    distinct, of = factorize(written[places])
     pairs = np.array([_pair(values, int(code)) for code in distinct], np.int64).reshape(-1, 2)
     old, new = pairs[of, 0], pairs[of, 1]
     wrong[places] = old < 0

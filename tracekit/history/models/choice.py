@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from functools import cache, cached_property
 
 import numpy as np
@@ -21,6 +21,7 @@ from tracekit.history.models.user import is_file, load, model_of
 from tracekit.history.models.values import coded, frozen
 from tracekit.history.models.workloads import WORKLOADS
 from tracekit.history.operations import Operations, Outcome
+from tracekit.immutable import immutable_value
 from tracekit.plugins import installed
 from tracekit.sets import unique
 from tracekit.words import listed
@@ -41,7 +42,7 @@ ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
 """The value of each option that is not the default."""
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Choice:
     """A model, with its options, and where the choice came from: ``declared``, ``inferred`` or ``asked for``.
 

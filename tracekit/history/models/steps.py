@@ -17,7 +17,7 @@ from tracekit.history.models.alarm import OutOfTime, alarmed
 from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specification
 from tracekit.history.models.values import ABSENT, Values, coded, only_itself, shown, written
 from tracekit.history.operations import Operations, Outcome
-from tracekit.sets import unique
+from tracekit.sets import factorize, isin, order_by, unique
 
 Int64 = NDArray[np.int64]
 
@@ -59,7 +59,7 @@ class States:
     def _silent(calls: Int64) -> Int64:
         """Shape (c,): the number of each call as if unanswered. Calls are sorted, those without answer first."""
         new = np.ones(len(calls), np.bool_)
-        new[1:] = (calls[1:, :2] != calls[:-1, :2]).any(axis=1)
+        new[1:] = (calls[1:, 0] != calls[:-1, 0]) | (calls[1:, 1] != calls[:-1, 1])
         return np.flatnonzero(new)[np.cumsum(new) - 1] if len(calls) else np.empty(0, np.int64)
 
     def text(self, code: int) -> str:
@@ -180,7 +180,7 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     triples = np.stack([function, given, answered], axis=1)[kept]
     for whole, one in specification.drained.items():
         kept, triples = _drained(kept, triples, (_place(functions, whole), _place(functions, one)), values)
-    distinct, number = _distinct(triples, len(values))
+    distinct, number = _distinct(triples)
     if specification.narrowed is not None:
         told = unique(answered[kept][observer[kept]])
         specification = specification.narrowed(values.value(code) for code in told.tolist() if code != UNANSWERED)
@@ -202,7 +202,7 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
 
 
 def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> NDArray[np.bool_]:
-    return np.isin(function, [_place(functions, name) for name in some])
+    return isin(function, [_place(functions, name) for name in some])
 
 
 def _drained(kept: Int64, triples: Int64, place: tuple[int, int], values: Values) -> tuple[Int64, Int64]:
@@ -213,7 +213,7 @@ def _drained(kept: Int64, triples: Int64, place: tuple[int, int], values: Values
         codes = [*(values.code(json_text(member)) for member in members), ABSENT]
         single += [(operation, place[1], ABSENT, code) for code in codes]
     every = np.concatenate([np.column_stack([kept, triples])[~whole], np.array(single, np.int64).reshape(-1, 4)])
-    every = every[np.argsort(every[:, 0], kind="stable")]
+    every = every[order_by(every[:, 0])]
     return every[:, 0], every[:, 1:]
 
 
@@ -228,15 +228,14 @@ def _unfit(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values) 
     numbers = values.numbers is not None and fits(1)
     distinct = np.array([ABSENT], np.int64) if numbers else unique(codes[chosen])
     bad = [code for code in distinct.tolist() if not fits(values.value(code))]
-    wrong[chosen] = np.isin(codes[chosen], bad)
+    wrong[chosen] = isin(codes[chosen], bad)
     return wrong
 
 
-def _distinct(triples: Int64, size: int) -> tuple[Int64, Int64]:
+def _distinct(triples: Int64) -> tuple[Int64, Int64]:
     """The distinct calls, with one without answer for each function and argument, and the number of each call."""
-    silent = triples.copy()
-    silent[:, 2] = UNANSWERED
-    both = np.concatenate([triples, silent])
-    code = (both[:, 0] * (size + 1) + both[:, 1]) * (size + 1) + both[:, 2] + 1
-    _, first, number = np.unique(code, return_index=True, return_inverse=True)
-    return both[first], number[: len(triples)]
+    base = int(triples.max(initial=0)) + 2
+    asked = (triples[:, 0] * base + triples[:, 1]) * base + 1
+    codes, number = factorize(np.append(asked + triples[:, 2], unique(asked) + UNANSWERED))
+    asked, answer = np.divmod(codes, base)
+    return np.stack([*np.divmod(asked, base), answer - 1], axis=1), number[: len(triples)]

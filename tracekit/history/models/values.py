@@ -5,7 +5,7 @@ from __future__ import annotations
 import bisect
 import json
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 from typing import Any, NoReturn
 
 import numpy as np
@@ -13,6 +13,8 @@ import orjson
 from numpy.typing import NDArray
 
 from tracekit.history.operations import Operations
+from tracekit.immutable import immutable
+from tracekit.sets import factorize
 from tracekit.trace.columns import Column
 
 Int64 = NDArray[np.int64]
@@ -74,7 +76,7 @@ def written(value: Any) -> str:
         return f"a {type(value).__name__} of too many digits to show"
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Values:
     """Values as small integers; `ABSENT` is the value that nobody wrote.
 
@@ -200,7 +202,7 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
         numbers: Sequence[int] | Int64 = range(int(used.max()) + 1)
         codes = np.where(present, both + 1, ABSENT)
     else:
-        numbers, of = np.unique(used, return_inverse=True)
+        numbers, of = factorize(used)
         codes = np.zeros(len(both), np.int64)
         codes[present] = of + 1
     return codes[: len(invoked)], codes[len(invoked) :], Values(["null"], {}, numbers)

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from tracekit.execution import Execution
 from tracekit.report.times import Times
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 
 Rows = NDArray[np.int64]
@@ -58,14 +59,14 @@ def in_order(execution: Execution, times: Times) -> Rows:
         np.maximum.at(moment, targets[late], moment[sources[late]])
     else:
         moment = np.zeros_like(moment)
-    rows: Rows = program.rows[np.argsort(moment, kind="stable")]
+    rows: Rows = program.rows[order_by(moment)]
     rank = np.empty_like(rows)
     rank[rows] = np.arange(len(rows))
     if (rank[edges.sources] < rank[edges.targets]).all():
         return rows
     clock = order.lamport(program.rows)
     clock[(clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)] = np.iinfo(np.int64).max
-    return program.rows[np.lexsort((np.arange(len(clock)), clock, moment))]
+    return program.rows[order_by(moment, clock, np.arange(len(clock)))]
 
 
 def last_recorded(execution: Execution, present: NDArray[np.bool_]) -> Rows:

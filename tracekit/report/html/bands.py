@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.report.html.axis import Numbering, Rows, last_recorded
 from tracekit.report.html.packing import numbers, plain
+from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import vocabularies
 
@@ -21,7 +22,7 @@ MOST_FAULTS = 5_000
 FAULTS = (Kind.FAULT, Kind.CRASH, Kind.RESTART)
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Changes:
     """Where processes entered a phase that their family counts (`Vocabulary.phase`), or began or ceased to lead it.
 
@@ -62,7 +63,7 @@ def phase_changes(execution: Execution) -> Changes | None:
     new = np.ones(len(rows), np.bool_)
     new[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
     first = np.flatnonzero(new & ((number >= 0) | down))
-    first = first[np.argsort(execution.derive(Numbering).place[rows[first]], kind="stable")]
+    first = first[order_by(execution.derive(Numbering).place[rows[first]])]
     return Changes(phase.word, rows[first], number[first], leads[first])
 
 

@@ -18,6 +18,7 @@ from tracekit.history.operations import Outcome
 from tracekit.order.clocks import Readings
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times
+from tracekit.sets import order_by
 from tracekit.vocabulary import vocabularies
 from tracekit.words import count
 
@@ -51,7 +52,7 @@ def latency(execution: Execution) -> Figure | None:
     f = operations.f.values.astype(np.int64) if operations.f is not None else np.zeros(len(begun), np.int64)
     often = np.bincount(f[known])
     dots = []
-    for code in np.argsort(-often, kind="stable")[:COLOURS].tolist():
+    for code in order_by(-often)[:COLOURS].tolist():
         of = np.flatnonzero(known & (f == code))
         if len(of):
             name = str(operations.f.at(int(of[0]))) if operations.f is not None else "operations"
@@ -85,7 +86,7 @@ def messages(execution: Execution) -> Figure | None:
     sent = np.bincount(process[edges.sources].astype(np.int64) * n + process[edges.targets], minlength=n * n)
     sent = sent.reshape(n, n)
     total = sent.sum(0) + sent.sum(1)
-    busy = np.sort(np.argsort(-total, kind="stable")[: min(PROCESSES, np.count_nonzero(total))])
+    busy = np.sort(order_by(-total)[: min(PROCESSES, np.count_nonzero(total))])
     sender, receiver = (axis.ravel() for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij"))
     many = sent[busy[sender], busy[receiver]]
     some = many > 0
@@ -178,10 +179,10 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
     """Points by the time of their rows; of many, the highest of each of `MOST` equal stretches of time."""
     times = execution.derive(Times)
     moment = (times.values[rows] - times.origin) / 1e9
-    chosen = np.argsort(moment, kind="stable")
+    chosen = order_by(moment)
     if len(chosen) > MOST:
         stretch = np.minimum(MOST * (moment - moment.min()) / (np.ptp(moment) or 1), MOST - 1).astype(np.int64)
-        chosen = np.lexsort((height, stretch))
+        chosen = order_by(stretch, height)
         chosen = chosen[np.flatnonzero(np.diff(stretch[chosen], append=MOST))]
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]
     return {

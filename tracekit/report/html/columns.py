@@ -17,6 +17,7 @@ from tracekit.report.html.axis import Numbering, Rows
 from tracekit.report.html.packing import floats, numbers, plain, size, texts
 from tracekit.report.html.part import Part
 from tracekit.report.times import Times
+from tracekit.sets import order_by
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
@@ -95,7 +96,7 @@ class Columns:
         messages = self.execution.messages
         sent, received = self.number[edges.sources], self.number[edges.targets]
         forward = np.flatnonzero((sent >= 0) & (sent < received))  # a cycle of messages has others
-        forward = forward[np.argsort(received[forward], kind="stable")]
+        forward = forward[order_by(received[forward])]
         marks = {"lost": messages.undelivered, "unsent": messages.orphans, "ambiguous": messages.ambiguous}
         return {
             "received": numbers(received[forward]),
@@ -118,7 +119,7 @@ class Columns:
         begun &= (operations.completion < 0) | (self.number[operations.completion] >= 0)
         invoke, completion = operations.invoke[begun], operations.completion[begun]
         lasts = np.where(completion >= 0, self.number[completion] - self.number[invoke], 0)
-        order = np.argsort(self.number[invoke], kind="stable")
+        order = order_by(self.number[invoke])
         return {"invoked": numbers(self.number[invoke][order]), "lasts": numbers(np.maximum(lasts, 0)[order])}
 
     def _words(self, named: Iterable[int]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ import re
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
@@ -15,6 +15,7 @@ import numpy as np
 
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
+from tracekit.immutable import immutable_value
 from tracekit.order.matching import Origin
 from tracekit.registry import Check, checks
 from tracekit.report.divergence import Divergence
@@ -44,7 +45,7 @@ EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
 
 
-@dataclass(frozen=True)
+@immutable_value
 class Article:
     """One finding: a violation, or a check that has none.
 

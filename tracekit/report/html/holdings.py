@@ -12,6 +12,7 @@ from tracekit.checks.real_time import FAR
 from tracekit.registry import checks
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
+from tracekit.sets import isin
 
 FINE = 1000
 """A lease runs out between two events, so its ends are given in so many parts of an event's number."""
@@ -23,7 +24,7 @@ def holdings(columns: Columns) -> list[dict[str, Any]]:
     if not any(checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")):
         return []
     own, granted = execution.derive(held), execution.derive(decided)
-    sources = (own, own.all.sure), (granted, granted.all.sure & ~np.isin(granted.all.holder, own.all.holder))
+    sources = (own, own.all.sure), (granted, granted.all.sure & ~isin(granted.all.holder, own.all.holder))
     return [_packed(columns, found, wanted) for found, wanted in sources if wanted.any()]
 
 

@@ -17,6 +17,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.sets import factorize
+
 Int64 = NDArray[np.int64]
 SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
@@ -30,7 +32,7 @@ def numbers(values: NDArray[Any]) -> dict[str, Any]:
         return {"count": 0, "origin": 0, "top": 0, "width": 1, "steps": False, "data": ""}
     low, high = int(values.min()), int(values.max())
     if high - low > SAFE_INTEGER:  # no number of JavaScript
-        return {**texts([str(v) for v in np.unique(values)], np.unique(values, return_inverse=True)[1]), "number": True}
+        return {**texts([str(v) for v in np.unique(values)], factorize(values)[1]), "number": True}
     offsets = values.astype(np.int64) - low
     differences = np.diff(offsets, prepend=0)
     steps = (differences << 1) ^ (differences >> 63)  # zigzag: small whatever the sign
@@ -51,7 +53,7 @@ def floats(values: NDArray[np.float64]) -> dict[str, Any]:
 
 def texts(distinct: Sequence[str], codes: NDArray[Any]) -> dict[str, Any]:
     """Texts as codes into those that are used."""
-    used, codes = np.unique(codes, return_inverse=True)
+    used, codes = factorize(codes)
     listed = json.dumps([shorten(distinct[code]) for code in used.tolist()], ensure_ascii=True)
     return {"texts": squeezed(listed.encode()), **numbers(codes.reshape(-1))}
 

@@ -8,12 +8,12 @@ spaced events of each process, whose numbers give the density at any scale.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.execution import Execution
+from tracekit.immutable import immutable
 from tracekit.report.html.axis import Numbering, Rows
 from tracekit.report.html.bands import fault_rows, phase_changes
 from tracekit.report.times import Times
@@ -22,7 +22,7 @@ SHORTEST = 400
 """Events of a stretch around an election or a fault; if there are too many of those, only some get one."""
 
 
-@dataclass(frozen=True, eq=False)
+@immutable
 class Part:
     """Some events of a run.
 

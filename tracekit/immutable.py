@@ -1,0 +1,59 @@
+"""Frozen dataclasses that are quick to define.
+
+The standard library writes and compiles four to six methods for each class. For the hundred classes that a small
+analysis needs, that took longer than importing NumPy. These classes share their methods instead; `dataclasses.field`,
+`fields` and `replace` work as ever. Classes that users construct keep ``@dataclass``, whose signature `help` shows.
+"""
+
+from __future__ import annotations
+
+from dataclasses import MISSING, FrozenInstanceError, dataclass, field, fields
+from typing import Any, TypeVar, dataclass_transform
+
+T = TypeVar("T")
+
+
+@dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
+def immutable(cls: type[T]) -> type[T]:
+    """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only itself."""
+    made: Any = dataclass(cls, init=False, repr=False, eq=False)
+    assert not hasattr(cls, "__post_init__"), "it would not be called"
+    names = {f.name: f for f in fields(made)}
+    defaults = {name: f.default for name, f in names.items() if f.default is not MISSING}
+    factories = {name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING}
+
+    def init(self: Any, /, *positional: Any, **named: Any) -> None:
+        given = dict(zip(names, positional, strict=False), **named)
+        values = defaults | given
+        for name in factories.keys() - given.keys():
+            values[name] = factories[name]()
+        if values.keys() != names.keys() or len(given) != len(positional) + len(named):
+            raise TypeError(f"{cls.__name__} takes {', '.join(names)}; got {len(positional)} values and {list(named)}")
+        self.__dict__.update(values)
+
+    made.__init__, made.__setattr__, made.__delattr__ = init, _refuse, _refuse
+    if "__repr__" not in vars(cls):
+        made.__repr__ = _repr
+    return cls
+
+
+@dataclass_transform(frozen_default=True, field_specifiers=(field,))
+def immutable_value(cls: type[T]) -> type[T]:
+    """As ``@dataclass(frozen=True)``: objects with equal fields are equal."""
+    made: Any = immutable(cls)
+    made.__eq__ = lambda self, other: _values(self) == _values(other) if type(other) is type(self) else NotImplemented
+    made.__hash__ = lambda self: hash(_values(self))
+    return cls
+
+
+def _values(self: Any) -> tuple[Any, ...]:
+    return tuple(getattr(self, name) for name in self.__match_args__)
+
+
+def _repr(self: Any) -> str:
+    shown = (f"{f.name}={getattr(self, f.name)!r}" for f in fields(self) if f.repr)
+    return f"{type(self).__qualname__}({', '.join(shown)})"
+
+
+def _refuse(self: Any, name: str, value: Any = None) -> None:
+    raise FrozenInstanceError(f"cannot assign to field {name!r}")
