@@ -11,6 +11,7 @@ Where there is a peer, a variable of the environment has its command, which gets
     AWDIT       github.com/lassemoldrup/AWDIT, for causal consistency (CCv)
 
 Elsewhere it is what nobody can do without: reading the columns, parsing the JSON, importing the libraries.
+To measure a change, set BEFORE to the command of another tracekit: then every line is compared with that.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 PYTHON = [sys.executable, "-c"]
+TRACEKIT = ["env", f"PYTHONPATH={Path(__file__).parents[1]}", sys.executable, "-m", "tracekit"]
 READ_COLUMNS = "import sys, pyarrow.parquet as parquet\nfor batch in parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
 PARSE_JSON = "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and orjson.loads(l[l.index(b'{'):])"
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
@@ -68,6 +70,7 @@ LINES = (
     Line("stack", "stack", "--check consistency.linearizable --model stack", "FASTLIN"),
     Line("causal, 10 sessions", "causal-10", CAUSAL, "AWDIT"),
     Line("causal, 100 sessions", "causal-100", CAUSAL, "AWDIT"),
+    Line("causal, 1000 sessions", "causal-1000", CAUSAL, "AWDIT"),
     Line("txn read committed", "txn-10.parquet", "--expect read-committed", "columns"),
     Line("txn read atomic", "txn-10.parquet", "--expect read-atomic", "columns"),
     Line("txn causal, 10 sessions", "txn-10.parquet", "--expect causal", "columns"),
@@ -78,6 +81,7 @@ LINES = (
     Line("txn registers, serializable, 80k", "txn-serializable.parquet", "--expect serializable", "columns"),
     Line("txn registers, snapshot, 80k", "txn-snapshot.parquet", "--expect snapshot", "columns"),
     Line("clocks and channels, 10M events", "clocks.parquet", "", "columns"),
+    Line("100,000 processes", "crowd.parquet", "", "columns"),
     Line("Raft, 1.18M events", "raft.parquet", "", "columns"),
     Line("ZooKeeper, 1M transactions", "zookeeper.data", "", "libraries"),
     Line("ShiViz log", "shiviz.log", "", "orjson"),
@@ -110,16 +114,15 @@ import json, os, sys, time
 began = time.perf_counter()
 _, status, used = os.wait4(os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ), 0)
 took = time.perf_counter() - began
-print("", json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
+print("\\n", json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
 """
 """A small process between: the peak of a child's memory is at least that of the process that started it."""
 
 
 def measured(command: list[str], folder: Path, runs: int, fresh: bool = False) -> tuple[int, Took]:
-    """Exit code, and the least that a run took; the first run is only counted where it is the only one."""
+    """Exit code, and the least that a run took. Raises ChildProcessError if it ends without a verdict."""
     # As an installed tool does, it finds byte code.
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    environment["PYTHONPATH"] = str(Path(__file__).parents[1])
     found: list[tuple[int, Took]] = []
     for _ in range(runs):
         with tempfile.TemporaryDirectory() as cache:
@@ -129,9 +132,9 @@ def measured(command: list[str], folder: Path, runs: int, fresh: bool = False) -
             done = subprocess.run(run, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
         code, *took = json.loads(done.stdout.splitlines()[-1])
         if code not in (0, 1, 3):
-            raise SystemExit(f"{shlex.join(command)} ended with {code}")
+            raise ChildProcessError(f"ended with {code}")
         found.append((code, Took(*took)))
-    return found[-1][0], min((took for _, took in found[1:] or found), key=lambda took: took.processor_s)
+    return found[-1][0], min((took for _, took in found), key=lambda took: took.clock_s)
 
 
 def compared(line: Line, folder: Path) -> str:
@@ -142,16 +145,20 @@ def compared(line: Line, folder: Path) -> str:
         make = [sys.executable, "-m", "benchmarks.recordings", line.recording, str(folder)]
         subprocess.run(make, check=True, cwd=Path(__file__).parents[1])
     arguments = ["analyze", native, *shlex.split(line.options)] if line.recording else ["--help"]
-    runs = 2 if line.recording != SAMPLE and line.recording else 6
-    code, ours = measured([sys.executable, "-m", "tracekit", *arguments], folder, runs, line.fresh)
+    runs = 4 if line.recording != SAMPLE and line.recording else 12
+    code, ours = measured([*TRACEKIT, *arguments], folder, runs, line.fresh)
     told = f"{line.work:<32} {('holds', 'violated', '', 'unknown')[code]:<8} {ours}"
-    peer = shlex.split(os.environ.get(line.beside, "")) if line.beside in PEERS else NEEDED[line.beside]
+    beside = "BEFORE" if "BEFORE" in os.environ else line.beside
+    peer = NEEDED.get(beside) or shlex.split(os.environ.get(beside, ""))
     if not peer:
-        return f"{told}   {line.beside} is not set"
-    other = str(recording.with_suffix(PEERS[line.beside])) if line.beside in PEERS else native
-    _, theirs = measured([*peer, other], folder, runs)
-    ratios = f"{ours.clock_s / theirs.clock_s:6.1f} {ours.processor_s / theirs.processor_s:6.1f}"
-    return f"{told}   {line.beside:<9} {theirs} {ratios}"
+        return f"{told}   {beside} is not set"
+    other = str(recording.with_suffix(PEERS[beside])) if beside in PEERS else native
+    try:
+        _, theirs = measured([*peer, *(arguments if beside == "BEFORE" else [other])], folder, runs, line.fresh)
+    except ChildProcessError as error:  # Porcupine runs out of memory on the first line
+        return f"{told}   {beside:<9} {error}"
+    ratios = f"{ours.clock_s / theirs.clock_s:6.2f} {ours.processor_s / theirs.processor_s:6.2f}"
+    return f"{told}   {beside:<9} {theirs} {ratios}"
 
 
 def main() -> None:

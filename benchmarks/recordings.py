@@ -152,6 +152,22 @@ def causal(path: Path, n: int, sessions: int) -> None:
     path.with_suffix(".awdit").write_text("=====\n".join("-----\n".join(transactions) for transactions in lines))
 
 
+def crowd(path: Path, n: int, processes: int) -> None:
+    """Messages between very many processes, as with one process for each request; no clocks."""
+    draw, messages = np.random.default_rng(1), np.arange(n // 2)
+    sender = draw.integers(0, processes, n // 2)
+    receiver = (sender + draw.integers(1, processes, n // 2)) % processes
+    names = [f"p{i}" for i in range(processes)]
+    columns = {
+        "process": pa.DictionaryArray.from_arrays(np.append(sender, receiver), names),
+        "peer": pa.DictionaryArray.from_arrays(np.append(receiver, sender), names),
+        "kind": pa.DictionaryArray.from_arrays(np.repeat([0, 1], n // 2), ["send", "receive"]),
+        "message": np.tile(messages, 2),
+    }
+    moments = np.append(messages, messages + draw.integers(1, 200, n // 2))
+    write(path, pa.table(columns).take(np.argsort(moments, kind="stable")))
+
+
 def clocks(path: Path, n: int, processes: int) -> None:
     """Messages between processes, three of ten events a send, with Lamport and vector timestamps."""
     import numba
@@ -317,6 +333,8 @@ RECORDINGS: dict[str, Callable[[Path], None]] = {
     "stack": partial(calls, n=MILLION, clients=10, effect=container("push", "pop")),
     "causal-10": partial(causal, n=MILLION, sessions=10),
     "causal-100": partial(causal, n=MILLION, sessions=100),
+    "causal-1000": partial(causal, n=MILLION, sessions=1000),
+    "crowd.parquet": partial(crowd, n=MILLION, processes=100_000),
     "clocks.parquet": partial(clocks, n=10 * MILLION, processes=10),
     "raft.parquet": partial(simulated, operations=42_700),
     "raft-small.parquet": partial(simulated, operations=1_850),

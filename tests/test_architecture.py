@@ -140,3 +140,11 @@ def test_the_command_line_does_without_pandas() -> None:
     run = "from tracekit.cli.main import main\ntry: main(['analyze', {!r}])\nexcept SystemExit: 0\nprint()"
     assert not loaded_by(run.format(sample)) & {"pandas", "numba", "duckdb", "jinja2"}
     assert "pandas" in loaded_by(f"import tracekit; tracekit.read_trace({sample!r}).to_pandas()")
+
+
+def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
+    loaded = loaded_by(
+        "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\nexcept SystemExit: 0"
+    )
+    assert "tracekit.checks.raft" in loaded
+    assert not loaded & {"tracekit.checks.paxos", "tracekit.order.predicates", "llvmlite", "pyarrow.compute"}

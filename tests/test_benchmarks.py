@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks import recordings
+from benchmarks.__main__ import ONE, Line, compared
 from tracekit.analysis import analyze
 from tracekit.execution import Options
 from tracekit.results import Verdict
@@ -35,6 +36,8 @@ def test_stores_and_clocks_are_right(tmp_path: Path) -> None:
     recordings.causal(tmp_path / "run", 1000, 5)
     assert analyze(tmp_path / "run.parquet", check="consistency.causal-convergence")
     assert (tmp_path / "run.awdit").read_text().count("=====") == 4
+    recordings.crowd(tmp_path / "crowd.parquet", 1000, 200)
+    assert analyze(tmp_path / "crowd.parquet")
 
 
 @pytest.mark.parametrize("name", ["nested.jsonl", "pairs.log", "shiviz.log"])
@@ -45,3 +48,13 @@ def test_logs_are_read(tmp_path: Path, name: str) -> None:
 
     trace = read_trace(tmp_path / name, None if name == "shiviz.log" else str((tmp_path / name).with_suffix(".toml")))
     assert len(trace) == 1000 and not trace.set_aside.count
+
+
+@pytest.mark.parametrize(
+    ("peer", "told"), [("cat", "GiB"), ("sh -c 'kill -9 $$'", "ended with -9"), ("", "is not set")]
+)
+def test_a_line_beside_a_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, peer: str, told: str) -> None:
+    recordings.calls(tmp_path / "run", 100, 2, recordings.registers(3))
+    monkeypatch.setenv("PORCUPINE", peer)
+    ours, theirs = compared(Line("registers", "run", ONE, "PORCUPINE"), tmp_path).split("PORCUPINE")
+    assert "holds" in ours and told in theirs

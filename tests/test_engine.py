@@ -1,34 +1,127 @@
-"""When kernels are compiled: where it pays, and at the latest when going on without has cost as much."""
+"""When kernels are compiled, and that machine code answers as the interpreter does, also in a later run."""
 
 from __future__ import annotations
 
+import os
+import subprocess
 import sys
 from pathlib import Path
+from typing import Any
 
+import numpy as np
 import pytest
 
 from tracekit.kernels import engine
+from tracekit.kernels.compiled import compiler, loader
+
+MUCH = engine.COMPILING * engine.COMPILE_FROM
+VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 
 
-def test_kernels_are_compiled_once_that_would_have_paid(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture(autouse=True)
+def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
-    name, most = "tracekit.kernels.compiled.physical", engine.COMPILING * engine.COMPILE_FROM
-
-    def compiled(work: int) -> bool:
-        monkeypatch.delitem(sys.modules, name, raising=False)  # as in a run of its own
-        return engine.kernels("physical", work).__name__ == name
-
-    assert not compiled(engine.COMPILE_FROM - 1) and compiled(most)
-    assert [compiled(most // 4) for _ in range(4)] == [False, False, False, True]
-    assert not compiled(engine.COMPILE_FROM - 1), "little work never waits for a compiler"
+    monkeypatch.setattr(engine, "_loaded", {})
 
 
-def test_what_lies_ready_is_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
-    monkeypatch.delitem(sys.modules, "tracekit.kernels.compiled.physical", raising=False)
-    folder = engine.cache_folder()
-    assert folder is not None and not engine.has_compiled()
-    (folder / "numba").mkdir()
-    (folder / "numba" / "physical.lower_hull-9.py311.nbi").touch()
-    assert engine.has_compiled()
-    assert engine.kernels("physical", engine.COMPILE_FROM).__name__ == "tracekit.kernels.compiled.physical"
+def runs_compiled(work: int) -> bool:
+    """As in a run of its own."""
+    engine._loaded.clear()
+    assert engine.kernels("order", work).extent(VALUES, ALL) == (-7, 2**62)
+    return bool(engine._loaded)
+
+
+def test_kernels_are_compiled_once_that_would_have_paid() -> None:
+    assert not any(runs_compiled(engine.COMPILE_FROM - 1) for _ in range(2 * engine.COMPILING))
+    assert [runs_compiled(MUCH // 4) for _ in range(4)] == [False, False, False, True]
+
+
+def test_what_lies_ready_is_used_where_loading_pays(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert not engine.has_compiled() and runs_compiled(MUCH) and engine.has_compiled()
+    monkeypatch.delattr(compiler, "machine_code")
+    assert runs_compiled(engine.COMPILE_FROM) and not runs_compiled(engine.COMPILE_FROM - 1)
+
+
+def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
+    little, out = engine.kernels("order", engine.COMPILE_FROM // engine.FURTHER), np.empty(4, np.int64)
+    assert runs_compiled(MUCH)
+    little.dense(VALUES, ALL, 1, out)
+    assert len(engine._loaded) == 1
+    engine.kernels("order", MUCH).dense(VALUES, ALL, 1, out)
+    assert runs_compiled(MUCH)
+    little.dense(VALUES, ALL, 1, out)
+    assert len(engine._loaded) == 2
+
+
+LATER = """
+import sys, numpy as np
+from tracekit.kernels.engine import kernels
+rows = np.empty(3, np.int64)
+kernels("order", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), np.zeros(3, np.int64), rows)  # it allocates
+print(*rows, "numba" in sys.modules)
+"""
+
+
+def test_a_later_run_does_without_numba() -> None:
+    def run(**more: str) -> str:
+        return subprocess.check_output([sys.executable, "-c", LATER], text=True, env=os.environ | more).strip()
+
+    assert [run(), run(), run(NUMBA_DISABLE_JIT="1")] == ["1 0 2 True", "1 0 2 False", "1 0 2 True"]
+
+
+@pytest.mark.parametrize("kept", [0, 40, -1])
+def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
+    assert runs_compiled(MUCH)
+    (file,) = tmp_path.rglob("*.kernel")
+    whole = file.read_bytes()
+    file.write_bytes(whole[:kept])
+    assert runs_compiled(MUCH) and file.read_bytes() == whole
+
+
+def test_code_for_another_processor_is_not_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert runs_compiled(MUCH)
+    triple = loader._processor()[0]
+    monkeypatch.setattr(loader, "_processor", lambda: (triple, "generic", ""))
+    assert runs_compiled(MUCH) and len(list(tmp_path.rglob("*.kernel"))) == 2
+
+
+def test_without_a_folder_kernels_are_compiled_all_the_same(tmp_path: Path) -> None:
+    (tmp_path / "tracekit").touch()
+    assert engine.cache_folder() is None and runs_compiled(MUCH) and not runs_compiled(MUCH - 1)
+
+
+@pytest.mark.parametrize("values", [
+    VALUES[::-2], np.int32([3, -4]), b"\xff\x02", np.broadcast_to(7, 3), np.frombuffer(b"abcdefgh" * 9, "i8", 8, 1),
+], ids=["strided", "narrow", "bytes", "broadcast", "unaligned"])  # fmt: skip
+def test_every_layout_is_read_rightly(values: Any) -> None:
+    assert engine.kernels("order", MUCH).extent(values, ALL) == (min(values), max(values))
+
+
+def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
+    out = np.empty(4, np.int64)
+    for values, low in ((VALUES, 1), (np.frombuffer(VALUES.tobytes(), np.int64), np.int8(-1))):
+        engine.kernels("order", MUCH).dense(values, ALL, low, out)
+        assert (out == VALUES - low).all()
+    assert len(engine._loaded) == 1
+
+
+@pytest.mark.parametrize(("low", "error"), [(2**63, OverflowError), (0.5, TypeError), ([1], TypeError)])
+def test_what_is_no_machine_integer_is_refused(low: Any, error: type[Exception]) -> None:
+    with pytest.raises(error):
+        engine.kernels("order", MUCH).dense(VALUES, ALL, low, np.empty(4, np.int64))
+
+
+def test_a_kernel_without_memory_raises() -> None:
+    with pytest.raises(MemoryError):
+        engine.kernels("etcd_wal", MUCH).repeated(np.broadcast_to(0, (2**55, 4)), ALL)
+
+
+@pytest.mark.parametrize(("name", "other"), [("parameters", lambda types: []), ("resolve", lambda symbol: 0)])
+def test_a_numba_that_does_not_fit_the_loader_calls_kernels_itself(
+    monkeypatch: pytest.MonkeyPatch, name: str, other: Any
+) -> None:
+    monkeypatch.setattr(compiler, name, other)
+    again = np.zeros(2, np.bool_)
+    with pytest.warns(RuntimeWarning, match="compiled in every run"):
+        engine.kernels("etcd_wal", MUCH).repeated(np.full((2, 4), 2), again)
+    assert again.tolist() == [False, True]

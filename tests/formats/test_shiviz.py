@@ -15,8 +15,9 @@ from tests.corpora import corpus, manifest
 from tests.formats.fuzz import damaged, survives
 from tests.oracle.causal_edges import causal_edges
 from tracekit.errors import TracekitError
-from tracekit.formats import vector_clocks
-from tracekit.formats.shiviz import FORMAT
+from tracekit.formats import matches, vector_clocks
+from tracekit.formats.expressions import compile_expression
+from tracekit.formats.shiviz import EXPRESSIONS, FORMAT
 from tracekit.formats.vector_clocks import read_clocks
 from tracekit.kernels.engine import kernels
 from tracekit.trace.trace import Trace
@@ -221,3 +222,22 @@ def test_the_kernel_reads_what_a_json_parser_reads(texts: list[str]) -> None:
             assert entries is not None
             entries[clocks.names[name]] = value
         assert got == want
+
+
+@given(
+    st.lists(st.sampled_from([b'x\na {"a":1}', b'b {"b":2}', b"\xc3\xa9", b"", b'a {"a":3} y']), min_size=40),
+    st.sampled_from([*EXPRESSIONS[:2], EXPRESSIONS[5], r"(?<a>.*)\n(?<b>.*)\n", r"(?<a>[^{]*){", r"(?<all>(?s:.*))"]),
+    st.integers(20, 200),
+)
+def test_a_text_searched_in_pieces_has_the_same_matches(lines: list[bytes], pattern: str, piece: int) -> None:
+    data, expression = b"\n".join(lines), compile_expression(pattern, (), "")
+
+    def search() -> list[Any]:
+        found = matches.find_marked(expression, data, 0, len(data), "")
+        return [(span, [found.of(g, k) for g in found.groups]) for k, span in enumerate(found.spans.tolist())]
+
+    whole = search()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(matches, "PIECE", piece)
+        patch.setattr(matches, "OVERLAP", 50)
+        assert search() == whole

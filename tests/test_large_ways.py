@@ -1,0 +1,29 @@
+"""What is done for speed changes no result. The samples are small, so here they are sent the ways of large traces."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tracekit import analysis, sets
+from tracekit.registry import check_names, checks
+from tracekit.trace import parquet
+
+SAMPLES = sorted((Path(__file__).parents[1] / "sample_traces").glob("*.parquet"))
+
+
+def findings(path: Path) -> list[Any]:
+    return [(c.check, c.verdict, c.examined, c.reasons, c.remark, c.violations) for c in analysis.analyze(path).checks]
+
+
+@pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
+def test_all_checks_imported_keys_packed_batches_read_ahead(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    usual = findings(path)
+    monkeypatch.setattr(analysis, "checks_about", lambda topics: checks())
+    monkeypatch.setattr(sets, "MANY", 1)
+    monkeypatch.setattr(parquet, "BATCH", 61)
+    assert findings(path) == usual
+
+
+def test_checks_are_known_by_their_pages() -> None:
+    assert check_names() == list(checks())
