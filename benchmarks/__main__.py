@@ -114,7 +114,8 @@ import json, os, sys, time
 began = time.perf_counter()
 _, status, used = os.wait4(os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ), 0)
 took = time.perf_counter() - began
-print("\\n", json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
+print()
+print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
 """
 """A small process between: the peak of a child's memory is at least that of the process that started it."""
 
