@@ -22,6 +22,7 @@ VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
     monkeypatch.setattr(engine, "_loaded", {})
+    monkeypatch.setattr(engine, "_missed", set())
 
 
 def runs_compiled(work: int) -> bool:
@@ -125,3 +126,11 @@ def test_a_numba_that_does_not_fit_the_loader_calls_kernels_itself(
     with pytest.warns(RuntimeWarning, match="compiled in every run"):
         engine.kernels("etcd_wal", MUCH).repeated(np.full((2, 4), 2), again)
     assert again.tolist() == [False, True]
+
+
+def test_a_repeated_call_sees_new_contents_and_new_arrays() -> None:
+    run, values = engine.kernels("order", MUCH), np.arange(3)
+    assert run.extent(values, ALL) == (0, 2)
+    values[0] = 9
+    assert run.extent(values, ALL) == (1, 9)
+    assert [run.extent(np.arange(n), ALL)[1] for n in (2, 3, 4)] == [1, 2, 3]  # each in the memory of the last

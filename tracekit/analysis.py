@@ -112,7 +112,7 @@ def _outcomes(
     left: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
     models = ladder.comparable(execution) if several else frozenset()
-    interrupted, measured_s = False, 0.0
+    interrupted, spare_s = False, effort.allowance(required, execution)
     for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
         if progress:
             progress(name, done, len(applicable))
@@ -122,10 +122,10 @@ def _outcomes(
             found[name] = answer
         elif interrupted:
             found[name] = CheckResult(reasons=("interrupted before it began",))
-        elif name not in required and (applicable[name].search or measured_s + cost > effort.MEASURED_S):
+        elif name not in required and (applicable[name].search or cost > spare_s):
             left.append(name)
         else:
-            measured_s += cost
+            spare_s -= cost
             try:
                 found[name] = _run(applicable[name], execution, name in required)
             except Interrupted as stopped:
@@ -203,7 +203,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
     missing = _unusable_columns(candidate, execution)
     options = execution.options
     if not required:
-        options = replace(options, budget_s=min(options.budget_s, effort.MEASURED_S))
+        options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S))
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
     except MemoryError as error:  # what one check cannot hold costs no other's verdict

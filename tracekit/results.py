@@ -28,6 +28,10 @@ class Verdict(StrEnum):
     UNKNOWN = "unknown"
     NOT_APPLICABLE = "not-applicable"
 
+    def __bool__(self) -> bool:
+        """As of a result: ``assert result.verdict`` passes for HOLDS only."""
+        return self == "holds"
+
 
 EXIT_CODES: Mapping[Verdict, int] = {
     Verdict.HOLDS: 0,

@@ -43,8 +43,8 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
         return found
     if values.dtype.kind != "i" or among.dtype.kind != "i":
         return np.isin(values, among)
-    if int(among.max()) - int(among.min()) < min(4 * (values.size + len(among)), np.iinfo(among.dtype).max):
-        return np.isin(values, among, kind="table")
+    if int(among.max()) - int(among.min()) < 4 * (values.size + len(among)):
+        return np.isin(values, among)  # by a table
     distinct, codes = factorize(values.ravel())  # a binary search is quick only for values that come in order
     among = np.sort(among)
     there: NDArray[np.bool_] = among[np.searchsorted(among[:-1], distinct)] == distinct

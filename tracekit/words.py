@@ -89,8 +89,14 @@ def _visible(character: str) -> str:
 
 def as_json(value: Any) -> str:
     """Indented JSON for people and programs; control and format characters stand as codes, as in `clean`."""
-    text = json.dumps(value, ensure_ascii=False, indent=1)
-    return "".join(c if c.isprintable() or c == "\n" else json.dumps(c)[1:-1] for c in text)
+    return clean_json(json.dumps(value, ensure_ascii=False, indent=1))
+
+
+def clean_json(text: str) -> str:
+    """The same JSON, with control and format characters as codes."""
+    if text.isprintable():
+        return text
+    return "".join(c if c.isprintable() or c in "\n\r\t" else json.dumps(c)[1:-1] for c in text)
 
 
 def wrapped(text: str, width: int) -> list[str]:

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 from tests.oracle import order
 from tests.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.analysis import analyze
-from tracekit.checks.clock_physical import UNDECLARED, declared_skew
 from tracekit.execution import Execution
 from tracekit.kernels import engine
+from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -123,7 +123,7 @@ def test_a_bound_makes_the_check_count() -> None:
 
 def test_what_may_be_declared() -> None:
     trace = built(chain(0, 0, 0, 0), clocks={"a": "host1", "b": "host1", "c": {"skew_ns": 7}, "d": {"skew_ns": 9}})
-    skew = declared_skew(trace)
+    skew = Skew.declared(trace)
     assert skew[0, 1] == 0 and skew[2, 3] == skew[3, 2] == 9 and skew[0, 2] == UNDECLARED
     assert run(chain(20, 19, 30, 31), clocks={"a": "h", "b": "h"}).verdict is Verdict.VIOLATED
     assert run(chain(20, 20, 30, 1), clocks={"a": "h", "b": "h"}).verdict is Verdict.HOLDS, "c's clock is its own"

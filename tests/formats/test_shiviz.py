@@ -241,3 +241,9 @@ def test_a_text_searched_in_pieces_has_the_same_matches(lines: list[bytes], patt
         patch.setattr(matches, "PIECE", piece)
         patch.setattr(matches, "OVERLAP", 50)
         assert search() == whole
+
+
+def test_only_expressions_of_a_few_lines_are_searched_in_pieces() -> None:
+    assert all(compile_expression(text, (), "").local for text in EXPRESSIONS[:4])
+    far = [r"<<[^>]*>>", r"(.|\n)*", r"(?s).*", r"a\s+b", r"(?:.*\n){900}", r"\Aa", r"\x0a*", r"[\s\S]*?"]
+    assert not any(compile_expression(text, (), "").local for text in far)

@@ -137,3 +137,13 @@ def test_only_other_processes_with_readings_count() -> None:
         i for i, t in enumerate(some.targets.tolist()) if some.received[i] < some.sent[i]
     ]
     assert np.array_equal(some.sent[some.backwards], [5])
+
+
+@given(st.lists(st.tuples(st.sampled_from("abc"), Small, st.sampled_from("abc"), Small), max_size=9))
+def test_all_pairs_at_once_as_one_by_one(messages: list[tuple[str, int, str, int]]) -> None:
+    found = readings(messages)
+    pairs = list(found.pairs())
+    drifting = [k for k, pair in enumerate(pairs) if None not in pair.offset_ns and np.diff(pair.offset_ns) < 0]
+    assert found.drifting.tolist() == drifting
+    assert all(pair.line is not None for k, pair in enumerate(pairs) if k not in drifting)
+    assert found.exchanges.tolist() == [min(len(pair.forward), len(pair.backward)) for pair in pairs]

@@ -278,7 +278,7 @@ class TestRestart:
         assert recorder.event("after") == "n1:1"
         recorder.close()
         trace = joined(tmp_path / "n1.jsonl")
-        assert (trace.seq.tolist(), trace.set_aside.count) == ([0, 1], 1)
+        assert (trace.seq.tolist(), trace.set_aside.count) == ([0, 1], 0)
 
         with Recorder(tmp_path / "n1.jsonl", "n1") as again:
             monkeypatch.setattr(os, "write", lambda file, data: real(file, data[:20]))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import pairwise
+from itertools import chain, islice, pairwise
 from typing import Any
 
 import numpy as np
@@ -13,13 +13,14 @@ from tracekit.checks.rows import Rows
 from tracekit.checks.rules import SHOWN, Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.order.clocks import Pair, Readings
+from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.results import Violation
 from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
 from tracekit.words import clock_reading, count, duration
 
-UNDECLARED = np.iinfo(np.int64).max
+FITTED = 5000
+"""For so many pairs of clocks a line is sought, at most; 100 processes have as many."""
 
 
 def _applies(execution: Execution) -> bool:
@@ -33,32 +34,8 @@ def _declared(execution: Execution) -> bool:
     trace = execution.trace
     if "skew_ns" not in trace.run.bounds and not trace.run.clocks:
         return False
-    bounded = declared_skew(trace).min(axis=1, initial=UNDECLARED) < UNDECLARED
+    bounded = Skew.declared(trace).bounded
     return bool(bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | ("vclock" in trace)]].any())
-
-
-def declared_skew(trace: Trace) -> Int64:
-    """Shape (processes, processes): by how many ns two clocks may differ; `UNDECLARED` where nobody said.
-
-    ``bounds.skew_ns`` bounds every two; ``clocks`` gives a process a bound against all others (of two such bounds the
-    larger counts), or a domain: processes of one domain read one clock. Of several statements the smallest counts.
-    """
-    processes = len(trace.processes)
-    skew = np.full((processes, processes), trace.run.bounds.get("skew_ns", UNDECLARED), np.int64)
-    own = np.full(processes, UNDECLARED, np.int64)
-    domains: dict[str, list[int]] = {}
-    for name, said in trace.run.clocks.items():
-        code = trace.process_code(name)
-        bound = said.get("skew_ns") if isinstance(said, dict) else None
-        if code >= 0 and isinstance(bound, int):
-            own[code] = bound
-        if code >= 0 and isinstance(said, str):
-            domains.setdefault(said, []).append(code)
-    np.minimum(skew, np.maximum(own[:, None], own[None, :]), out=skew)
-    for codes in domains.values():
-        skew[np.ix_(codes, codes)] = 0
-    np.fill_diagonal(skew, UNDECLARED)
-    return skew
 
 
 class Times(Rows):
@@ -66,7 +43,7 @@ class Times(Rows):
 
     Attributes
     ----------
-    time, timed: shape (n,), the readings, and which events have one. skew: see `declared_skew`.
+    time, timed: shape (n,), the readings, and which events have one.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -74,7 +51,7 @@ class Times(Rows):
         column = self.trace.get("time_ns")
         assert column is not None, "the analysis asked for the column"
         self.time, self.timed = column.values, column.present & (self.trace.kind != Kind.FAULT)
-        self.skew = declared_skew(self.trace)
+        self.skew = Skew.declared(self.trace)
         self.readings = Readings.of(self.trace, execution.happens_before)
 
     def text(self, row: int) -> str:
@@ -152,8 +129,9 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
 
 def _measured(times: Times) -> tuple[dict[str, Any], str]:
     """Facts for the result, and one line."""
-    readings, pairs = times.readings, list(times.readings.pairs())
-    bent = [pair for pair in pairs if pair.line is None]
+    readings, drifting = times.readings, times.readings.drifting
+    bent = [pair for pair in readings.pairs(drifting[:FITTED]) if pair.line is None]
+    straight = (pair for pair in islice(readings.pairs(), FITTED) if pair.line is not None)
     back = readings.backwards
     most = int((readings.sent[back] - readings.received[back]).max()) if len(back) else 0
     rows = times.execution.program_order.rows
@@ -163,12 +141,13 @@ def _measured(times: Times) -> tuple[dict[str, Any], str]:
         "receives stamped before their sends": len(back),
         "largest of these, ns": most,
         "readings that fall within a process": int((same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()),
-        "pairs of clocks": len(pairs),
+        "pairs of clocks": len(readings.exchanges),
         "pairs that no linear clocks explain": len(bent),
-        "bounds": [_bounds(readings, pair) for pair in [*bent, *(p for p in pairs if p.line is not None)][:SHOWN]],
+        "bounds": [_bounds(readings, pair) for pair in islice(chain(bent, straight), SHOWN)],
     }
     differ = f"clocks differ by at least {duration(most)}" if most else "clocks may agree"
-    return facts, f"{differ}, {_bent(readings, bent) or 'at constant rates'}"
+    left = f" ({count(len(drifting) - FITTED, 'pair')} not examined)" if len(drifting) > FITTED else ""
+    return facts, f"{differ}, {_bent(readings, bent) or 'at constant rates'}{left}"
 
 
 def _bent(readings: Readings, pairs: list[Pair]) -> str:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.clock_physical import UNDECLARED, declared_skew
 from tracekit.checks.timeline import Timeline
+from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.sets import unique
 from tracekit.words import duration
 
@@ -30,7 +30,7 @@ class RealTime:
     ----------
     clock: the column of readings that times may be added to; empty where there is none.
     reading: int64, shape (n,): by place; 0 where there is none.
-    skew: int64, shape (processes, processes): by how much readings of two processes may differ at one moment.
+    skew: by how much readings of two processes may differ at one moment.
     assumed: whether the processes' clocks are taken for one shared clock, since nothing is declared.
     total: whether one order of all events decides, and no clocks of several processes.
     text: what the order rests on.
@@ -44,7 +44,7 @@ class RealTime:
         self.known: Bool = readable & (reading > -FAR) & (reading < FAR)
         self.reading: Int64 = np.where(self.known, reading, 0)
         self.assumed, differ = False, ""
-        self.skew = np.zeros((len(timeline.trace.processes),) * 2, np.int64)
+        self.skew = Skew.uniform(timeline.trace, 0)
         if self.clock == "time_ns":
             self.skew, self.assumed, differ = _declared(timeline, at)
         self._moment: Int64 | None = self.reading if self.clock else None
@@ -74,7 +74,7 @@ class RealTime:
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
         """The moments of some events, and by how much any two may be off; None if they cannot be compared."""
         among = unique(self.timeline.process[at.ravel()])
-        skew = 0 if self.total else int(self.skew[np.ix_(among, among)].max())
+        skew = 0 if self.total else self.skew.largest(among)
         return None if self._moment is None or skew >= UNDECLARED else (self._moment[at], skew)
 
     def passed(self, since: Int64, until: Int64, at: Int64) -> Answers:
@@ -115,21 +115,15 @@ def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
     return bool((timeline.present(name)[at] & (reading > -FAR) & (reading < FAR)).all())
 
 
-def _declared(timeline: Timeline, at: Int64) -> tuple[Int64, bool, str]:
+def _declared(timeline: Timeline, at: Int64) -> tuple[Skew, bool, str]:
     """By how much clocks may differ: as the caller says, else as declared, else not at all, which is an assumption."""
-    asked, skew = timeline.execution.options.skew_ns, declared_skew(timeline.trace)
-    if asked:
-        skew = np.full_like(skew, min(asked, FAR))
-    np.fill_diagonal(skew, 0)
-    among = unique(timeline.process[at])
-    between = skew[np.ix_(among, among)][~np.eye(len(among), dtype=np.bool_)]
-    if bool((between == UNDECLARED).all()) and not timeline.trace.run.clocks:
+    trace, asked, among = timeline.trace, timeline.execution.options.skew_ns, unique(timeline.process[at])
+    skew = Skew.uniform(trace, min(asked, FAR)) if asked else Skew.declared(trace, most=FAR)
+    if (skew.common == UNDECLARED or len(among) < 2) and not trace.run.clocks:
         if _differ(timeline):
             return skew, False, "happens-before only: messages were received before they were sent, by the clocks"
-        return np.zeros_like(skew), True, "one shared clock (assumed)"
-    skew = np.where(skew < UNDECLARED, np.clip(skew, 0, FAR), skew)
-    largest = int(np.where(between < UNDECLARED, between, 0).max(initial=0))
-    return skew, False, f"clocks that differ by at most {duration(largest)}"
+        return Skew.uniform(trace, 0), True, "one shared clock (assumed)"
+    return skew, False, f"clocks that differ by at most {duration(skew.largest_declared(among))}"
 
 
 def _differ(timeline: Timeline) -> bool:

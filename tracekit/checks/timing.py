@@ -13,11 +13,11 @@ import numpy as np
 
 from tracekit.checks.answers import Bool, Int64
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
-from tracekit.checks.clock_physical import UNDECLARED, declared_skew
 from tracekit.checks.rows import Codes
 from tracekit.checks.rules import Finding, rule, together
 from tracekit.execution import Execution
 from tracekit.immutable import immutable
+from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.sets import isin, order_by
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
@@ -76,14 +76,9 @@ class Delays(Channels):
         return Arrivals(found.at, found.send, sent, self.time[found.at] - sent)
 
     @cached_property
-    def skew(self) -> Int64:
-        """Shape (processes, processes): by how much readings of two processes at one moment may differ, ns;
-        `UNDECLARED` where nobody said."""
-        if self.clock == "true_time_ns":
-            return np.zeros((len(self.trace.processes),) * 2, np.int64)
-        skew = declared_skew(self.trace)
-        np.fill_diagonal(skew, 0)
-        return skew
+    def skew(self) -> Skew:
+        """By how much readings of two processes at one moment may differ."""
+        return Skew.uniform(self.trace, 0) if self.clock == "true_time_ns" else Skew.declared(self.trace)
 
     @cached_property
     def last_seen(self) -> Int64:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -191,21 +192,34 @@ def command(
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         pages += [(result, execution)] if report else []
         _log(describe_run(checked[-1], among, style, verbose, width()), shown)
+    unwritten: list[TracekitError] = []
     if known and update_baseline:
-        known.write(checked)
-        _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
+        with _surviving(unwritten):
+            known.write(checked)
+            _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
     outcome = Outcome(known.mark_gone(checked) if known else checked, inputs.errors, len(inputs.skipped))
     _print(outcome, shown)
     if checked:
         _log(summarize(outcome, style, verbose, width(), report), shown)
     for name, file in files:  # after the verdict, which they must not cost
-        _write(outcome, name, file)
+        with _surviving(unwritten):
+            _write(outcome, name, file)
     if report and pages:
-        with status("writing the report"):
+        with _surviving(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
 
             write_report(pages, report, size=round(report_size * 1e6), assets=assets)
-    return outcome.exit_code
+    return 2 if unwritten else outcome.exit_code
+
+
+@contextmanager
+def _surviving(errors: list[TracekitError]) -> Iterator[None]:
+    """A file that cannot be written costs neither the verdict nor the other files."""
+    try:
+        yield
+    except TracekitError as error:
+        errors.append(error)
+        _warn(str(error))
 
 
 def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:

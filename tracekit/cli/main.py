@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import errno
 import importlib
 import os
 import pkgutil
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 import click
@@ -63,8 +65,7 @@ class Commands(click.Group):
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
-            # What is still buffered would be flushed at exit, and fail again.
-            os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+            _drop_output()
             return UNHEARD
 
 
@@ -110,13 +111,24 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
         _fail(str(too_large(" ".join(sys.argv[1:]))), USAGE)
     except Exception as error:
+        if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
+            from tracekit.trace.output import unwritable
+
+            _drop_output()
+            _fail(str(unwritable("the output", error.filename or "standard output or a temporary file", error)), USAGE)
         _fail(_internal(error), INTERNAL)
+
+
+def _drop_output() -> None:
+    """What is still buffered would be flushed at exit, and fail again."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
 
 
 def _fail(text: str, code: int) -> None:
     from tracekit.words import clean
 
-    click.echo(clean(text, lines=True), err=True)
+    with suppress(OSError):  # or the exit code would be 1, which says that a check is violated
+        click.echo(clean(text, lines=True), err=True)
     sys.exit(code)
 
 
@@ -125,15 +137,18 @@ def _internal(error: Exception) -> str:
     import tempfile
     import traceback
 
-    with tempfile.NamedTemporaryFile("w", prefix="tracekit-", suffix=".txt", delete=False) as file:
+    kept = "the command that you ran"
+    with suppress(OSError), tempfile.NamedTemporaryFile("w", prefix="tracekit-", suffix=".txt", delete=False) as file:
         file.write(f"{TOOL}\n{' '.join(sys.argv)}\n\n")
         traceback.print_exc(file=file)
+        file.flush()
+        kept = file.name
     frame: Any = traceback.extract_tb(error.__traceback__)[-1]
     broken = TracekitError(
         "TK900",
         "internal error: this is a bug of tracekit, not of your trace",
         at=f"{frame.filename}:{frame.lineno}",
         found=f"{type(error).__name__}: {error}",
-        help=f"please report it with {file.name}",
+        help=f"please report it with {kept}",
     )
     return str(broken)

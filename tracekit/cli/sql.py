@@ -15,7 +15,7 @@ import click
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.text import spare_pandas
 from tracekit.errors import TracekitError
-from tracekit.words import clean, count
+from tracekit.words import clean, clean_json, count
 
 if TYPE_CHECKING:
     from duckdb import DuckDBPyRelation
@@ -102,7 +102,8 @@ def _json(answer: DuckDBPyRelation) -> Iterator[str]:
     objects = answer.set_alias("_row").project("to_json(_row)::varchar").to_arrow_table()[0]
     yield "["
     for start in range(0, len(objects), BATCH):
-        yield (",\n " if start else "") + ",\n ".join(map(_finite, objects.slice(start, BATCH).to_pylist()))
+        lines = (clean_json(_finite(text)) for text in objects.slice(start, BATCH).to_pylist())
+        yield (",\n " if start else "") + ",\n ".join(lines)
     yield "]\n"
 
 

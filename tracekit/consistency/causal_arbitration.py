@@ -51,7 +51,7 @@ def _as_recorded(chains: Chains) -> Int64 | None:
     reads = nodes[:, 2] >= -1
     edges = chains.read_from + chains.branches
     row = np.where(reads, operations.completion[of], operations.row[of])
-    later = nodes[:, 0] * (2 * int(row.max(initial=0)) + 2 * ROUNDS + 2)
+    later = nodes[:, 0].astype(np.int64) * (2 * int(row.max(initial=0)) + 2 * ROUNDS + 2)
     moment = 2 * row
     for _ in range(ROUNDS):
         moment = np.maximum.accumulate(moment + later) - later

@@ -160,7 +160,13 @@ def follows(name: str, found: Mapping[str, CheckResult], names: frozenset[str]) 
             return CheckResult(examined=result.examined, implied_by=other, method=f"implied by {other}")
         if other in implied(name) and result.verdict is Verdict.VIOLATED:
             return replace(
-                result, implied_by=other, method=f"implied by {other}", certificate=None, facts={}, remark=""
+                result,
+                implied_by=other,
+                method=f"implied by {other}",
+                certificate=None,
+                facts={},
+                remark="",
+                seconds=0.0,
             )
     return None
 

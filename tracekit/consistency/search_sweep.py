@@ -288,7 +288,7 @@ class Sweep:
             if status in (layout.HOLDS, layout.VIOLATED):
                 return status, ""
             if status == layout.MISSING:
-                budget.take(self._transition(kernels("linearizability_transitions", work=self.spent * scale)))
+                budget.take(self._transition())
             grown = status != layout.FULL or self._grow(run)
             if not grown or self.transitions.nbytes * STATE_FACTOR > self.memory:
                 what = "states" if grown else "configurations"
@@ -304,7 +304,7 @@ class Sweep:
         self.configs = larger
         return True
 
-    def _transition(self, run: Kernels) -> int:
+    def _transition(self) -> int:
         """Fills in what the kernel misses, and what it will ask next: the other open calls at the same state.
 
         Returns how many steps of a budget that took.
@@ -323,10 +323,9 @@ class Sweep:
             if 2 * (self.entries + len(entries)) >= len(self.transitions):
                 old = self.transitions
                 self.transitions = np.full((_doubled(len(old), self.entries + len(entries)), 4), -1, np.int64)
-                for known in old[old[:, 0] >= 0]:
-                    run.remember(self.transitions, known[0], known[1], known[2], known[3])
+                kernels("linearizability_transitions", work=4 * len(old)).rehash(old, self.transitions)
             for nth, entry in enumerate(entries):
-                run.remember(self.transitions, np.int64(state), np.int64(argument), np.int64(nth), np.int64(entry))
+                moves.remember(self.transitions, state, argument, nth, entry)
             self.entries += len(entries)
         seconds = getattr(self.cells.actions.values, "took", 0.0) - took  # of code that is not ours
         return CALLED * (len(self.known) - calls) + int(seconds * STEPS)
@@ -364,10 +363,9 @@ class Sweep:
         """The keys that hold, each with its linearization, as operations; nothing where the history is too large."""
         if not self._logged:
             return
-        run = kernels("linearizability_transitions", work=self.spent)
         for at in np.flatnonzero(self.keys[:, layout.VERDICT] == layout.HOLDS):
             events = self.events[self.keys[at, layout.FIRST_EVENT] : self.keys[at, layout.END_EVENT]]
-            order = self._linearization(events, int(self.keys[at, layout.FINAL]), run)
+            order = self._linearization(events, int(self.keys[at, layout.FINAL]))
             yield int(self.key_of[at]), self.cells.actions.operation[order]
 
     @property
@@ -381,16 +379,16 @@ class Sweep:
             return []
         events = self.events[self.keys[at, layout.FIRST_EVENT] : self.progress[layout.EVENT]]
         node = int(self.configs[self.progress[layout.SIDE], 0, sets.NODE])
-        return self._linearization(events, node, kernels("linearizability_transitions", work=self.spent))
+        return self._linearization(events, node)
 
-    def _linearization(self, events: Int64, node: int, run: Kernels) -> list[int]:
+    def _linearization(self, events: Int64, node: int) -> list[int]:
         """The order that a configuration stands for, by replaying the logged steps that led to it."""
         steps: list[tuple[int, int]] = []
         while node >= 0:
             steps.append((int(self.log[node, 1]), int(self.log[node, 2])))
             node = int(self.log[node, 0])
         first = self.cells.initial[self.cells.key[events[:1] >> 1]]
-        replay = _Replay(self.actions, steps, self.transitions, run, *first)
+        replay = _Replay(self.actions, steps, self.transitions, *first)
         for event in events:
             replay.step(int(event))
         return replay.order
@@ -403,12 +401,10 @@ class _Replay:
     the end of the part before the last plain write.
     """
 
-    def __init__(
-        self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, run: Kernels, value: Any = 0
-    ) -> None:
-        self.actions, self.steps, self.transitions, self.run = actions, steps, transitions, run
+    def __init__(self, actions: Int64, steps: list[tuple[int, int]], transitions: Int64, value: Any = 0) -> None:
+        self.actions, self.steps, self.transitions = actions, steps, transitions
         self.used = {op for op, _ in steps if op >= 0}
-        self.value = np.int64(value)
+        self.value = int(value)
         self.open: dict[int, int] = {}
         self.parts: list[list[int]] = [[]]
         self.done: set[int] = set()
@@ -438,7 +434,7 @@ class _Replay:
     def _use(self, op: int, state: int) -> None:
         if self.actions[op, moves.PLAIN]:
             self.parts.append([])
-        self.value = np.int64(state)
+        self.value = state
         self._place(op, -1)
         self._answer(self.value, hidden=False)
 
@@ -450,7 +446,7 @@ class _Replay:
         for op, parts in self.open.items():
             observer = self.actions[op, moves.EFFECT] == moves.STAYS
             there = not hidden or parts < len(self.parts)
-            if observer and there and op not in self.done and self.run.fits(self.actions, op, value, self.transitions):
+            if observer and there and op not in self.done and moves.fits(self.actions, op, value, self.transitions):
                 self._place(op, -2 if hidden else -1)
 
     def _place(self, op: int, part: int) -> None:

@@ -9,7 +9,7 @@ from typing import Any, BinaryIO
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.exports.text import batches, json_objects, json_texts, write_lines
+from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
 from tracekit.registry import Export
 from tracekit.trace.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
@@ -35,9 +35,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     rows = json_objects({name: json_texts(column, types.get(name) == "json") for name, column in whole.items()})
 
     def lines(file: BinaryIO) -> None:
-        file.write(json.dumps(_metadata(trace, types), separators=(",", ":"), ensure_ascii=False).encode() + b"\n")
+        file.write(json.dumps(_metadata(trace, types), separators=(",", ":")).encode() + b"\n")
         for start, end in batches(len(trace)):
-            write_lines(file, rows(start, end))
+            write_json_lines(file, rows(start, end))
         if trace.complete:
             file.write(b'{"tracekit.complete":true}\n')
 

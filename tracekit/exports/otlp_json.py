@@ -11,7 +11,7 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.exports.text import as_json, comma_separated, concatenated, json_texts, write_lines
+from tracekit.exports.text import as_json, comma_separated, concatenated, json_texts, write_json_lines
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.formats.tracing.span_table import SpanTable, cells
 from tracekit.immutable import immutable_value
@@ -46,7 +46,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
     def lines(file: BinaryIO) -> None:
         for start in range(0, len(spans.members["spanId"]), REQUEST):
-            write_lines(file, pa.array([_request(spans, slice(start, start + REQUEST))]))
+            write_json_lines(file, pa.array([_request(spans, slice(start, start + REQUEST))]))
 
     write_whole(path, lines)
     return (*spans.left_out, DECLARATIONS)

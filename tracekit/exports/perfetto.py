@@ -14,7 +14,16 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.exports.text import as_json, batches, concatenated, json_objects, json_texts, quoted, wrapped, write_lines
+from tracekit.exports.text import (
+    as_json,
+    batches,
+    concatenated,
+    json_objects,
+    json_texts,
+    quoted,
+    wrapped,
+    write_json_lines,
+)
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
 from tracekit.formats.tracing.span_table import cells
 from tracekit.order.happens_before import Rows
@@ -31,7 +40,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
         file.write(b'{"displayTimeUnit":"ns","traceEvents":[{"ph":"M","pid":0,"name":"tracekit","args":{}}\n')
         for part in (writer.tracks, writer.events, writer.arrows, writer.intervals):
             for members in part():
-                write_lines(file, wrapped(",{", members, "}"))
+                write_json_lines(file, wrapped(",{", members, "}"))
         file.write(b"]}\n")
 
     write_whole(path, document)

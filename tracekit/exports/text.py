@@ -11,7 +11,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.trace.columns import AnyColumn, Column, from_arrow
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
+from tracekit.words import clean_json
 
 BATCH = 1 << 16
 
@@ -110,6 +111,13 @@ def write_lines(file: BinaryIO, lines: pa.Array) -> None:
     offsets = np.frombuffer(ended.buffers()[1], np.int64)
     if len(ended):
         file.write(memoryview(ended.buffers()[2])[offsets[ended.offset] : offsets[ended.offset + len(ended)]])
+
+
+def write_json_lines(file: BinaryIO, lines: pa.Array) -> None:
+    """As `write_lines`; characters that would command a terminal or turn a line around stand as codes."""
+    if matching(lines, r"[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]").any():
+        lines = pa.array(map(clean_json, lines.to_pylist()), pa.string())
+    write_lines(file, lines)
 
 
 def concatenated(*parts: str | pa.Array | NDArray[Any]) -> pa.Array:

@@ -20,6 +20,8 @@ _TOKEN = re.compile(
     r"|\((?P<named>\?P?<(?P<name>[A-Za-z_]\w*)>)|\((?!\?)",
     re.DOTALL,
 )
+_REPEATED = re.compile(r"(?:.*\))?(?:[*+]|\{\d)")
+"""What repeats the atom before it, or a group that it may be in."""
 _MISSING = re.compile(r"\(\?<?[=!>]|\\[1-9]|[*+?}]\+")
 """What RE2 leaves out, for no engine that has it ends in linear time."""
 
@@ -36,6 +38,15 @@ class Expression:
 
     text: str
     groups: tuple[str, ...]
+
+    @property
+    def local(self) -> bool:
+        """Whether a match evidently depends on a few lines only: nothing that takes a line feed is repeated."""
+        if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):  # flags, ends of the text, codes
+            return False
+        atoms = (token for token in _TOKEN.finditer(self.text) if token[0][0] != "(")
+        feeds = [atom for atom in atoms if Expression(atom[0], ()).found_in(pa.array(["\n"]))[0]]
+        return not any(_REPEATED.match(self.text, atom.end()) for atom in feeds)
 
     def found_in(self, texts: pa.Array) -> NDArray[np.bool_]:
         """Shape (n,): which texts have a match; false for an absent one."""
@@ -59,7 +70,7 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
     TracekitError: TK203 where RE2 does not take it, or a group is missing.
     """
     groups: list[str] = []
-    count_all = unnamed and not any(token["name"] for token in _TOKEN.finditer(text))
+    count_all = unnamed and not any(token["name"] for token in _TOKEN.finditer(text[:LONGEST]))
 
     def group(token: re.Match[str]) -> str:
         if token[0][0] != "(":
@@ -69,7 +80,7 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
         groups.append(token["name"] or f"_{len(groups)}")
         return f"(?P<{groups[-1]}>"
 
-    written = _TOKEN.sub(group, text)
+    written = _TOKEN.sub(group, text[:LONGEST])
     if count_all and not groups:
         groups, written = ["_0"], f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))

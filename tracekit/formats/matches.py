@@ -50,8 +50,7 @@ class Found:
 def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Found:
     """All matches of an expression that came with a file, across lines, left to right.
 
-    A long text is searched in pieces, on all processors; in one go if neighbours disagree where they overlap. That
-    finds the same matches, unless one is longer than the overlap and has others within it.
+    A long text is searched in pieces, on all processors, if the expression is local and neighbouring pieces agree.
 
     Raises
     ------
@@ -63,13 +62,15 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
             want=f"at most {MOST_GROUPS}", help="(?:...) groups without a name",
         )  # fmt: skip
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
+    if len(cuts) == 2 or not expression.local:
+        return _search(expression, data, begin, end)
 
     def line_after(place: int) -> int:
         return data.find(b"\n", place, end) + 1 or end
 
     stretches = [(line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)]
     pieces = side_by_side(lambda stretch: _search(expression, data, *stretch), stretches)
-    return pieces[0] if len(pieces) == 1 else _spliced(pieces) or _search(expression, data, begin, end)
+    return _spliced(pieces) or _search(expression, data, begin, end)
 
 
 def _spliced(pieces: list[Found]) -> Found | None:

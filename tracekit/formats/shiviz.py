@@ -17,11 +17,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.errors import TracekitError
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.matches import Found, find_marked, set_aside_rest, texts_at
 from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order, read_clocks
 from tracekit.registry import Format
+from tracekit.threads import Task
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
@@ -48,6 +50,9 @@ EXPRESSIONS = (
 DELIMITER = r"^=== (?<trace>.*) ===$"
 GROUPS = ("host", "clock", "event")
 SAMPLE = 1 << 16
+PATIENCE_S, SLOWEST = 5.0, 1_000_000
+"""Seconds that a search may take, and bytes for each further second; 30 times as many are usual. RE2 finds one match in
+linear time, but an expression may make it look to the end of the log for each."""
 INFERRED = "expression: {}, of those that are built in the one that fits best"
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
 """A host and the clock that names it."""
@@ -74,17 +79,18 @@ def read(path: Path) -> list[Trace]:
     """
     data = read_bytes(path)
     data = data.replace(b"\r\n", b"\n") if b"\r" in data else data  # one byte is found ten times faster than two
-    expression, delimiter, start, inferred = _header(path, data)
-    stretches = [
-        (begin, end, label)
-        for begin, end, label in _executions(data, delimiter, start, str(path))
-        if _VISIBLE.search(data, begin, end)
-    ]
+    allowed = PATIENCE_S + len(data) / SLOWEST
+    try:
+        expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)
+    except TimeoutError:
+        raise TracekitError(
+            "TK203", f"the regular expression was not through the log after {allowed:.0f} s", at=str(path),
+            found=first_line(data), help=r"let it end with its line: .* instead of (.|\s)* or [\s\S]*",
+        ) from None  # fmt: skip
     feeds = offsets_of(b"\n", data)
     traces = []
-    for number, (begin, end, label) in enumerate(stretches, 1):
+    for number, (begin, end, label, found) in enumerate(stretches, 1):
         name = f"{path}#{number}" if len(stretches) > 1 else str(path)
-        found = find_marked(expression, data, begin, end, str(path))
         rejects = Rejects(path.name)
         set_aside_rest(data, begin, end, found.spans, feeds, rejects, NOT_MATCHED)
         run = Run(other={"execution": label}) if label else Run()
@@ -92,6 +98,17 @@ def read(path: Path) -> list[Trace]:
     if not any(len(trace) for trace in traces):
         raise wrong_format(path, NAME, first_line(data), f"events that {expression.text} finds")
     return traces
+
+
+def _search(path: Path, data: bytes) -> tuple[Expression, list[tuple[int, int, str, Found]], tuple[str, ...]]:
+    """The expression; where each execution begins and ends, its label and its events; what was inferred."""
+    expression, delimiter, start, inferred = _header(path, data)
+    stretches = [
+        (begin, end, label, find_marked(expression, data, begin, end, str(path)))
+        for begin, end, label in _executions(data, delimiter, start, str(path))
+        if _VISIBLE.search(data, begin, end)
+    ]
+    return expression, stretches, inferred
 
 
 def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int, tuple[str, ...]]:

@@ -21,8 +21,10 @@ COMPILING = 20
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_loaded: dict[tuple[FunctionType, tuple[str, ...]], Callable[..., Any]] = {}
+_loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """Compiled kernels, by the plain function and the types of its arguments."""
+_missed: set[FunctionType] = set()
+"""Kernels that did not lie ready. Little work does not look for them again."""
 
 
 def kernel(function: F) -> F:
@@ -46,15 +48,17 @@ def kernels(name: str, work: int) -> Kernels:
 
 
 class Kernels:
-    """A file of kernels for one task. Compiled ones release the interpreter's lock while they run."""
+    """A file of kernels for one task. A compiled call takes 20 µs and more: it is for loops, not for single values."""
 
     def __init__(self, file: ModuleType, work: int) -> None:
         self._file, self._work = file, work
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._file, name)
-        pays = self._work * (FURTHER if _loaded else 1) >= COMPILE_FROM
-        return partial(self._call, found) if pays and isinstance(found, FunctionType) else found
+        if not isinstance(found, FunctionType):
+            return found
+        pays = self._work * (FURTHER if _loaded and found not in _missed else 1) >= COMPILE_FROM
+        return partial(self._call, found) if pays else found
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         from tracekit.kernels.compiled.loader import MachineCode, cache_name, signature
@@ -66,11 +70,13 @@ class Kernels:
             code = _read(path)
             if not code:
                 if not self._worth_compiling:
+                    _missed.add(function)
                     return function(*arguments)
                 from tracekit.kernels.compiled.compiler import machine_code, through_numba
 
                 code = machine_code(function, types)
                 _write(path, code)
+                _missed.discard(function)
             _loaded[function, types] = MachineCode(types, code) if code else through_numba(function)
         return _loaded[function, types](*arguments)
 

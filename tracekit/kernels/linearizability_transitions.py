@@ -59,6 +59,14 @@ def remember(transitions: Array, state: int, argument: int, nth: int, result: in
 
 
 @kernel
+def rehash(transitions: Array, larger_out: Array) -> None:
+    """Copies all transitions into an empty table."""
+    for i in range(len(transitions)):
+        if transitions[i, 0] >= 0:
+            remember(larger_out, transitions[i, 0], transitions[i, 1], transitions[i, 2], transitions[i, 3])
+
+
+@kernel
 def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
     """Whether the operation may happen at this value; an observer that the table judges must be in the table."""
     equals = actions[op, EQUALS]

@@ -216,3 +216,24 @@ def vector_rows(
                     first_waiter[p] = waiter
                 waiter = following
     return ordered
+
+
+@kernel
+def frontier(
+    last: int, sends: Int64, starts: Int64, process: Int32, index: Int64, last_receive: Int32, frontier_out: Int64
+) -> None:
+    """The vector of the event at the row `last`, by walking back along each message in its past once.
+
+    sends, starts: as in `vector_rows`. frontier_out: shape (processes,), zero on entry.
+    """
+    followed, waiting = starts.copy(), np.empty(len(sends) + 1, np.int64)
+    waiting[0], count = last, 1
+    while count > 0:
+        count -= 1
+        row = waiting[count]
+        p = process[row]
+        frontier_out[p] = max(frontier_out[p], index[row] + 1)
+        while followed[p] <= last_receive[row]:
+            waiting[count] = sends[followed[p]]
+            count += 1
+            followed[p] += 1

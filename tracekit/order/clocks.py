@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from fractions import Fraction
 from functools import cached_property
-from itertools import pairwise
 
 import numpy as np
 from numpy.typing import NDArray
@@ -64,17 +63,38 @@ class Readings:
         """Which messages were received, by the readings, before they were sent."""
         return np.flatnonzero(self.received < self.sent)
 
-    def pairs(self) -> Iterator[Pair]:
-        """Every two processes between which messages went, with their readings. O(m log m)."""
+    @cached_property
+    def _by_pair(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
+        """Messages pair after pair of processes; where each pair's begin; which go to the higher one. O(m log m)."""
         a, b = self.trace.process[self.sources], self.trace.process[self.targets]
-        first, second = np.minimum(a, b), np.maximum(a, b)
-        code = first.astype(np.int64) * len(self.trace.processes) + second
+        code = np.minimum(a, b).astype(np.int64) * len(self.trace.processes) + np.maximum(a, b)
         order = order_by(code)
-        bounds = np.flatnonzero(np.diff(code[order], prepend=-1, append=-1))
-        for begin, end in pairwise(bounds):
-            members = order[begin:end]
-            forward = a[members] < b[members]
-            yield Pair(self, int(first[members[0]]), int(second[members[0]]), members[forward], members[~forward])
+        return order, np.flatnonzero(np.diff(code[order], prepend=-1, append=-1)), (a < b)[order]
+
+    @property
+    def exchanges(self) -> Int64:
+        """Shape (pairs,): how many messages went in the direction that has fewer."""
+        _, bounds, forward = self._by_pair
+        forth = np.diff(np.append(0, np.cumsum(forward))[bounds])
+        fewer: Int64 = np.minimum(forth, np.diff(bounds) - forth)
+        return fewer
+
+    @property
+    def drifting(self) -> Int64:
+        """The numbers of the pairs whose readings no constant difference explains. Only they can be without a line."""
+        order, bounds, forward = self._by_pair
+        delay, never = (self.received - self.sent)[order], np.iinfo(np.int64).max
+        forth, back = (np.minimum.reduceat(np.where(way, delay, never), bounds[:-1]) for way in (forward, ~forward))
+        return np.flatnonzero(forth < -back)
+
+    def pairs(self, numbers: Int64 | None = None) -> Iterator[Pair]:
+        """Every two processes between which messages went, with their readings; or those of some numbers."""
+        order, bounds, forward = self._by_pair
+        for number in range(len(bounds) - 1) if numbers is None else numbers:
+            own = slice(bounds[number], bounds[number + 1])
+            members = order[own]
+            first, second = sorted(int(self.trace.process[rows[members[0]]]) for rows in (self.sources, self.targets))
+            yield Pair(self, first, second, members[forward[own]], members[~forward[own]])
 
 
 @immutable_value

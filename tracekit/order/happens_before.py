@@ -26,6 +26,7 @@ from tracekit.order.matching import Messages, Origin
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import Recovered, recover
 from tracekit.sets import factorize, order_by
+from tracekit.trace.memory import installed
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.words import count
@@ -38,6 +39,8 @@ CAUSAL = "causal (vector clock)"
 """Reason of an edge that was recovered from vectors."""
 CELLS = 1 << 28
 """Components of vectors that are held at once where only some are asked for: 1 GiB."""
+WALKED = 32
+"""Of so many events the pasts are found one by one then."""
 MOST_CELLS = 1 << 31
 """Components from which the whole vectors would take too much memory: 8 GiB."""
 
@@ -125,18 +128,23 @@ class HappensBefore:
 
         Raises
         ------
-        MemoryError: where they would take more than 8 GiB.
+        MemoryError: where they would take more than 8 GiB, or half of the memory.
         """
         if self.recovered is not None:
             return self.recovered.vectors
         processes = len(self.trace.processes)
-        if len(self.receives) * processes > MOST_CELLS:
+        if len(self.receives) * processes > min(MOST_CELLS, installed() // 8):
             raise MemoryError(f"vector clocks of {processes:,} processes at {len(self.receives):,} receives")
         return self._components(np.arange(processes))
 
+    @property
+    def _wide(self) -> bool:
+        """Whether all vectors are too many to compute for a question about some."""
+        return self.recovered is None and len(self.receives) * len(self.trace.processes) > CELLS
+
     def _known(self, receive: Rows, process: Rows) -> Rows:
         """How many first events of a process each receive has in its past, pair by pair."""
-        if self.recovered is not None or len(self.receives) * len(self.trace.processes) <= CELLS:
+        if not self._wide:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
         asked, which = factorize(process)
@@ -234,7 +242,14 @@ class HappensBefore:
         receive = self.last_receive[rows]
         known = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
-        out[known] = self.vectors[receive[known], :-1]
+        if self._wide and len(rows) <= WALKED and "vectors" not in vars(self):
+            run, sends = kernels("order", work=4 * len(self.receives)), self._sources[0]
+            for k in np.flatnonzero(known):
+                run.frontier(
+                    rows[k], sends, self.starts, self.trace.process, self.program.index, self.last_receive, out[k]
+                )
+        else:
+            out[known] = self.vectors[receive[known], :-1]
         out[np.arange(len(rows)), self.trace.process[rows]] = self.program.index[rows] + 1
         return out
 
@@ -264,18 +279,13 @@ class HappensBefore:
         return self._between(np.zeros(len(frontier), np.int64), frontier)
 
     def future(self, row: int) -> Rows:
-        """Rows of all events that one happens before, process after process in program order. O(size)."""
+        """Rows of all events that one happens before, process after process in program order. O(size + r)."""
         own, place = int(self.trace.process[row]), int(self.program.index[row])
         high = np.diff(self.program.starts)
         low = high.copy()
+        later = self.receives[self._known(np.arange(len(self.receives)), np.array([own])) > place]
+        np.minimum.at(low, self.trace.process[later], self.program.index[later])
         low[own] = place + 1
-        for p in range(len(high)):
-            if p == own:
-                continue
-            begin, end = int(self.starts[p]), int(min(self.ordered[p], self.starts[p + 1]))
-            first = begin + int(np.searchsorted(self.vectors[begin:end, own], place + 1))
-            if first < end:
-                low[p] = self.program.index[self.receives[first]]
         return self._between(low, high)
 
     def _between(self, low: NDArray[np.int64], high: NDArray[np.int64]) -> Rows:

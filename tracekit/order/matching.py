@@ -223,7 +223,7 @@ def _by_place(trace: Trace, program: ProgramOrder) -> Messages:
         doubtful = int(trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows[~known]].sum())
         rows = rows[known]
         sends, receives = rows[trace.kind[rows] == Kind.SEND], rows[trace.kind[rows] == Kind.RECEIVE]
-        sends, sent = _numbered(sends, trace.process[sends] * processes + codes[sends], n)
+        sends, sent = _numbered(sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n)
         receives, received = _numbered(receives, codes[receives] * processes + trace.process[receives], n)
         _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
         send_of[receives[there]] = sends[here]

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import shutil
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO
 
@@ -22,24 +24,37 @@ def write_whole(path: str | os.PathLike[str], write: Callable[[BinaryIO], object
     ------
     TracekitError: TK109 where the file cannot be written; what stood there before is untouched.
     """
-    target = Path(path).resolve()  # a link keeps pointing to it
-    if target.exists() and not target.is_file():
-        partial = target
-    else:
-        partial = target.with_name(f"{target.name}.{os.getpid()}.partial")
     try:
-        with partial.open("wb") as file:
-            write(file)
-        if partial is not target:
-            partial.replace(target)
+        if Path(path).exists() and not Path(path).is_file():
+            with Path(path).open("wb") as file:
+                write(file)
+        else:
+            _replace(Path(os.path.realpath(path)), write)  # a link keeps pointing to it
     except OSError as error:
-        if partial is not target:
-            partial.unlink(missing_ok=True)
-        found = error.strerror or str(error).partition("\n")[0]
-        raise TracekitError("TK109", f"{what} cannot be written", at=str(path), found=found) from None
+        raise unwritable(what, path, error) from None
+
+
+def _replace(target: Path, write: Callable[[BinaryIO], object]) -> None:
+    partial = target.with_name(f"{target.name[:50]}.{os.urandom(4).hex()}.partial")
+    try:
+        with partial.open("xb") as file:
+            with suppress(FileNotFoundError, PermissionError):  # some file systems have no modes
+                shutil.copymode(target, partial)
+            write(file)
+        partial.replace(target)
+    finally:
+        partial.unlink(missing_ok=True)
+
+
+def unwritable(what: str, path: str | os.PathLike[str], error: OSError) -> TracekitError:
+    """TK109."""
+    found = error.strerror or str(error).partition("\n")[0]
+    return TracekitError("TK109", f"{what} cannot be written", at=str(path), found=found)
 
 
 def same_file(path: str | os.PathLike[str], other: str | os.PathLike[str]) -> bool:
     """Whether two paths are one file: by another name, a symbolic or a hard link."""
-    one, two = Path(path), Path(other)
-    return one.resolve() == two.resolve() or (one.exists() and two.exists() and one.samefile(two))
+    try:
+        return Path(path).samefile(other)
+    except OSError:
+        return os.path.realpath(path) == os.path.realpath(other)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import errno
 import json
 import os
@@ -9,6 +10,7 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from math import isfinite
 from pathlib import Path
 from types import TracebackType
@@ -273,7 +275,10 @@ class Recorder:
             raise
 
     def _write(self, data: bytes) -> None:
-        if os.write(self._file, data) != len(data):
+        written = os.write(self._file, data)
+        if written != len(data):
+            with suppress(OSError):  # half a line is taken back; where that fails, readers know it for torn
+                os.ftruncate(self._file, os.fstat(self._file).st_size - written)
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(self.path))
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -311,6 +316,8 @@ def _finite(value: Any) -> Any:
     """NaN and infinity as text, which JSON has no numbers for, and orjson would write as null."""
     if isinstance(value, float):
         return value if isfinite(value) else json.dumps(value)
+    if dataclasses.is_dataclass(value):
+        value = {f.name: getattr(value, f.name) for f in dataclasses.fields(value) if not f.name.startswith("_")}
     if isinstance(value, Mapping):
         return {name: _finite(member) for name, member in value.items()}
     return [_finite(member) for member in value] if isinstance(value, list | tuple) else value

@@ -167,7 +167,7 @@ class Logs:
 
     def ancestor(self, entry: int, index: int) -> int:
         """The entry at a lower index of the same log."""
-        return int(self.loops.ancestor(self.nodes, entry, index))
+        return int(kernels("raft", work=0).ancestor(self.nodes, entry, index))
 
     def text(self, entry: int | np.integer[Any]) -> str:
         """``entry 2 of term 2``."""

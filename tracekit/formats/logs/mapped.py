@@ -359,7 +359,7 @@ def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:
     return lists
 
 
-_PAIR = re.compile(r"[\"']?([\w.-]+)[\"']?\s*[:=]\s*(\d+)")
+_PAIR = re.compile(r"[\"']?(?<![\w.-])([\w.-]++)[\"']?\s*+[:=]\s*(\d+)")
 
 
 def _clock(value: Any) -> Any:

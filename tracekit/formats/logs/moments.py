@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from datetime import UTC, datetime
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
@@ -26,6 +26,8 @@ LENGTHS = {
     "m": 60 * 10**9,
     "h": 3_600 * 10**9,
 }
+LONGEST = 200
+"""Characters of a time. The expressions below take quadratic time."""
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
 _WRITTEN = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?:Z|[+-]\d\d:?\d\d)?$")
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -83,6 +85,8 @@ def _of_fractions(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
 def _one(item: Any, unit: str) -> int | None:
     """One value in ns; None where it is no time."""
     text = label(item).strip()
+    if len(text) > LONGEST:
+        return None
     parts = _DURATION.findall(text)
     try:
         if parts and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
@@ -91,7 +95,7 @@ def _one(item: Any, unit: str) -> int | None:
             number = Decimal(text) * UNITS[unit]
             return int(number.to_integral_value()) if abs(number) < 2**64 else None  # 1e999999 has too many digits
         moment = datetime.fromisoformat(text) if unit == "iso" else datetime.strptime(text, unit)
-    except (ValueError, InvalidOperation, OverflowError):
+    except (ValueError, ArithmeticError, re.error):  # strptime makes an expression of the unit
         return None
     since = (moment if moment.tzinfo else moment.replace(tzinfo=UTC)) - _EPOCH
     return (since.days * 86_400 + since.seconds) * 10**9 + since.microseconds * 1_000
@@ -99,6 +103,6 @@ def _one(item: Any, unit: str) -> int | None:
 
 def resolution(values: Values, unit: str) -> int:
     """How finely times are written, in ns: by the most digits behind the point among the first thousand."""
-    written = map(_WRITTEN.search, Values(values.codes, values.distinct[:1000]).labels)
+    written = (_WRITTEN.search(text[-LONGEST:]) for text in Values(values.codes, values.distinct[:1000]).labels)
     sizes = ((LENGTHS.get(found[2]) or UNITS.get(unit) or 10**9, found[1] or "") for found in written if found)
     return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)

@@ -79,7 +79,8 @@ class Metadata:
         if type(version) is not int or not 1 <= version <= VERSION:
             raise TracekitError(
                 "TK108", "the log was written in a version of the schema that this tracekit does not read", at=at,
-                found=f"tracekit.version {version!s:.40}", want=f"1 to {VERSION}", help="a newer tracekit reads it",
+                found=f"tracekit.version {version!r:.40}", want=f"a number from 1 to {VERSION}",
+                help="a newer tracekit reads it",
             )  # fmt: skip
         self._unclosed |= self.sections > 0 and not self._ended
         self.sections += 1

@@ -14,7 +14,7 @@ import llvmlite.binding as llvm
 import numba
 import numpy as np
 
-from tracekit.kernels.compiled.loader import ENTRY, parameters, resolve, target, viewed
+from tracekit.kernels.compiled.loader import ALIGNED, CONTIGUOUS, ENTRY, Types, parameters, resolve, target, viewed
 
 LLVM_TYPES = {ctypes.c_void_p: "ptr", ctypes.c_int64: "i64", ctypes.c_bool: "i8"}
 
@@ -29,14 +29,14 @@ def jit(function: Callable[..., Any]) -> Any:
     return compiled
 
 
-def machine_code(function: FunctionType, types: tuple[str, ...]) -> bytes:
+def machine_code(function: FunctionType, types: Types) -> bytes:
     """A line of JSON (what the kernel returns, and the symbols it needs) and an object file for this processor.
 
     Empty if this numba calls functions in another way than the loader does, or needs symbols that the loader lacks.
     """
     if numba.config.DISABLE_JIT:
         return b""
-    compiled, signature = _twin(function), tuple(map(_numba_type, types))
+    compiled, signature = _twin(function), tuple(_numba_type(*one) for one in types)
     compiled.compile(signature)
     made = compiled.overloads[signature]
     module = llvm.parse_assembly(compiled.inspect_llvm(signature))
@@ -67,10 +67,8 @@ def _twin(function: FunctionType) -> Any:
     return getattr(importlib.import_module(f"{__package__}.{file}"), function.__name__)
 
 
-def _numba_type(name: str) -> Any:
-    kind, *shape = name.split()
+def _numba_type(kind: Any, dimensions: int | None = None, flags: int = 0) -> Any:
     scalar = numba.from_dtype(np.dtype(kind))
-    if not shape:
+    if dimensions is None:
         return scalar
-    dimensions, layout = shape
-    return numba.types.Array(scalar, int(dimensions), "C" if layout == "C" else "A", aligned=layout != "unaligned")
+    return numba.types.Array(scalar, dimensions, "C" if flags & CONTIGUOUS else "A", aligned=bool(flags & ALIGNED))

@@ -13,6 +13,8 @@ import operator
 import os
 import pickle
 import platform
+import sys
+import weakref
 from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib.machinery import PathFinder
@@ -27,35 +29,37 @@ import numpy as np
 ENTRY = "tracekit_kernel"
 RETURNED, RETURNED_NONE = 0, -2
 POINTER, INTEGER = ctypes.c_void_p, ctypes.c_int64
+FLAGS, BYTES = (bool, np.bool_), (bytes, bytearray, memoryview)
+CONTIGUOUS, ALIGNED = 0x1, 0x100
+"""NumPy's flags of an array."""
+
+Types = tuple[tuple[Any, ...], ...]
+"""For each argument ``("int64",)``, ``("bool",)``, or an array's dtype, dimensions and flags."""
 
 
-def signature(arguments: Iterable[Any]) -> tuple[str, ...]:
-    """The types for which a call is compiled: ``int64``, ``bool``, or dtype, dimensions and layout: ``<i4 2 C``.
+def signature(arguments: Iterable[Any]) -> Types:
+    """The types for which a call is compiled.
 
     Integers of all widths are one type, and so are bytes and arrays, writable or not: each type is a compilation.
     """
-    return tuple(_type(viewed(argument)) for argument in arguments)
+    return tuple([
+        (value.dtype, value.ndim, value.flags.num & (CONTIGUOUS | ALIGNED)) if isinstance(value, np.ndarray)
+        else ("bool",) if isinstance(value, FLAGS) else ("int64",)
+        for value in map(viewed, arguments)
+    ])  # fmt: skip
 
 
 def viewed(argument: Any) -> Any:
     """Bytes as an array. Callers prefer bytes, over which the interpreter is several times faster."""
-    return np.asarray(memoryview(argument)) if isinstance(argument, bytes | bytearray | memoryview) else argument
+    return np.asarray(memoryview(argument)) if isinstance(argument, BYTES) else argument
 
 
-def _type(argument: Any) -> str:
-    if not isinstance(argument, np.ndarray):
-        return "bool" if isinstance(argument, bool | np.bool_) else "int64"
-    flags = argument.flags
-    layout = "unaligned" if not flags.aligned else "C" if flags.c_contiguous else "strided"
-    return f"{argument.dtype.str} {argument.ndim} {layout}"
-
-
-def parameters(types: tuple[str, ...]) -> Iterator[Any]:
+def parameters(types: Types) -> Iterator[Any]:
     """The C types of the parameters of a compiled kernel."""
     yield from (POINTER, POINTER)
-    for kind, *shape in map(str.split, types):
+    for kind, *shape in types:
         if shape:
-            yield from (POINTER, POINTER, INTEGER, INTEGER, POINTER, *[INTEGER] * (2 * int(shape[0])))
+            yield from (POINTER, POINTER, INTEGER, INTEGER, POINTER, *[INTEGER] * (2 * shape[0]))
         else:
             yield ctypes.c_bool if kind == "bool" else INTEGER
 
@@ -77,7 +81,7 @@ class _Raised(ctypes.Structure):
 class MachineCode:
     """A compiled kernel, to be called with arguments of its types. Raises what the kernel raises: MemoryError."""
 
-    def __init__(self, types: tuple[str, ...], code: bytes) -> None:
+    def __init__(self, types: Types, code: bytes) -> None:
         line, _, object_file = code.partition(b"\n")
         header = json.loads(line)
         self._returns = np.dtype(header["returns"], align=True) if header["returns"] else None
@@ -86,19 +90,31 @@ class MachineCode:
             llvm.add_symbol(name, resolve(name))
         self._engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
         self._engine.finalize_object()
-        self._entry = ctypes.CFUNCTYPE(ctypes.c_int32, *parameters(types))(self._engine.get_function_address(ENTRY))
+        self._parameters = list(parameters(types))
+        self._entry = ctypes.CFUNCTYPE(ctypes.c_int32, *self._parameters)(self._engine.get_function_address(ENTRY))
+        self._last: tuple[list[weakref.ref[Any]], list[Any]] = [], []
 
     def __call__(self, *arguments: Any) -> Any:
         result = np.zeros((), np.intp if self._returns is None else self._returns)
         raised = ctypes.POINTER(_Raised)()
-        status = self._entry(result.ctypes.data, ctypes.byref(raised), *_flattened(arguments))
+        status = self._entry(result.ctypes.data, ctypes.byref(raised), *self._converted(arguments))
         if status not in (RETURNED, RETURNED_NONE):
             error, texts, _ = pickle.loads(ctypes.string_at(raised[0].pickled, raised[0].size))
             raise error(*texts or ())
         return None if self._returns is None else result.item()
 
+    def _converted(self, arguments: tuple[Any, ...]) -> list[Any]:
+        """A search returns for every transition that it misses, and goes on with the same arrays: these are kept."""
+        arrays, values = self._last
+        if arrays and all(array() is argument for array, argument in zip(arrays, arguments, strict=True)):
+            return values
+        values = list(map(operator.call, self._parameters[2:], _flattened(arguments)))
+        if all(isinstance(argument, np.ndarray) for argument in arguments):
+            self._last = list(map(weakref.ref, arguments)), values
+        return values
 
-def cache_name(function: FunctionType, types: tuple[str, ...]) -> str:
+
+def cache_name(function: FunctionType, types: Types) -> str:
     """A file name that depends on all but the sources: types, processor, compiler and its settings."""
     key = hashlib.sha256(repr((function.__module__, types, _processor(), _compiler())).encode())
     return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
@@ -137,8 +153,12 @@ def resolve(symbol: str) -> int:
 @cache
 def _allocator() -> dict[str, int]:
     """numba's allocator is a small extension module, which can be loaded without its package."""
+    module = sys.modules.get("numba.core.runtime._nrt_python")  # to load it again would reset it
     spec = PathFinder.find_spec("_nrt_python", [str(_numba_folder() / "core" / "runtime")])
-    return getattr(spec and module_from_spec(spec), "c_helpers", {})
+    if module is None and spec is not None:
+        module = module_from_spec(spec)
+        getattr(module, "memsys_use_cpython_allocator", bool)()  # as numba will, if it starts while a kernel runs
+    return getattr(module, "c_helpers", {})
 
 
 def _numba_folder() -> Path:

@@ -18,7 +18,7 @@ from tracekit.history.operations import Outcome
 from tracekit.order.clocks import Readings
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times
-from tracekit.sets import order_by
+from tracekit.sets import isin, order_by
 from tracekit.vocabulary import vocabularies
 from tracekit.words import count
 
@@ -83,12 +83,12 @@ def messages(execution: Execution) -> Figure | None:
     n = len(names)
     if not len(edges.sources):
         return None
-    sent = np.bincount(process[edges.sources].astype(np.int64) * n + process[edges.targets], minlength=n * n)
-    sent = sent.reshape(n, n)
-    total = sent.sum(0) + sent.sum(1)
+    ends = process[np.stack([edges.sources, edges.targets])]
+    total = np.bincount(ends.ravel(), minlength=n)
     busy = np.sort(order_by(-total)[: min(PROCESSES, np.count_nonzero(total))])
     sender, receiver = (axis.ravel() for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij"))
-    many = sent[busy[sender], busy[receiver]]
+    source, target = np.searchsorted(busy, ends[:, isin(ends, busy).all(axis=0)])
+    many = np.bincount(source * len(busy) + target, minlength=len(busy) ** 2)
     some = many > 0
     labels = [_safe(names[p], 12) for p in busy.tolist()]
     shades = [f"rgba(30, 120, 220, {0.08 + 0.62 * value / many.max():.2f})" for value in many[some].tolist()]
@@ -151,11 +151,9 @@ def drift(execution: Execution) -> Figure | None:
 def _lines(execution: Execution) -> list[tuple[str, Any]]:
     """What messages tell of pairs of clocks, those with most messages first; those that fit no line are left out."""
     names = execution.trace.processes
-    pairs = sorted(
-        Readings.of(execution.trace, execution.happens_before).pairs(),
-        key=lambda pair: -min(len(pair.forward), len(pair.backward)),
-    )
-    told = [(f"{_safe(names[p.first], 12)}, {_safe(names[p.second], 12)}", p.line) for p in pairs[:PAIRS]]
+    readings = Readings.of(execution.trace, execution.happens_before)
+    pairs = readings.pairs(order_by(-readings.exchanges)[:PAIRS])
+    told = [(f"{_safe(names[p.first], 12)}, {_safe(names[p.second], 12)}", p.line) for p in pairs]
     return [(name, line) for name, line in told if line is not None]
 
 

@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Sequence
 from functools import cache
+from operator import methodcaller
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,7 @@ from tracekit.report.html.packing import squeezed, visible
 from tracekit.report.html.scripts import page_script, static
 from tracekit.report.terminal import extent
 from tracekit.results import Result
-from tracekit.trace.output import write_whole
+from tracekit.trace.output import unwritable, write_whole
 from tracekit.words import duration
 
 Runs = Sequence[tuple[Result, Execution]]
@@ -63,9 +64,12 @@ def write_report(
     reports = [Report(r, e, f"{k}/" if len(pairs) > 1 else "") for k, (r, e) in enumerate(pairs, 1)]  # type: ignore[arg-type]
     text = page(reports, size, beside).encode()
     if assets is not None:
-        Path(assets).mkdir(parents=True, exist_ok=True)
+        try:
+            Path(assets).mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise unwritable("the report's assets", assets, error) from None
         for name, content in ((STYLE, static(STYLE)), (SCRIPT, page_script()), (PLOTLY, static(f"vendor/{PLOTLY}"))):
-            Path(assets, name).write_text(content, encoding="utf-8")
+            write_whole(Path(assets, name), methodcaller("write", content.encode()), "the report's assets")
     write_whole(place, lambda file: file.write(text), "the report")
 
 
