@@ -48,6 +48,8 @@ class TestManyProcesses:
             result, order = analyze(execution.trace), execution.happens_before
             assert result and not any(check.verdict is Verdict.UNKNOWN for check in result.checks)
             assert messages(execution) and len(order.past(len(trace) - 1)) and len(order.future(0))
+            beside = order.concurrent(20_000, np.arange(len(trace))).sum()
+            assert len(order.past(20_000)) + len(order.future(20_000)) + beside == len(trace) - 1
             assert tracemalloc.get_traced_memory()[1] < 200e6
         finally:
             tracemalloc.stop()
@@ -108,9 +110,7 @@ class TestHostileTexts:
     @pytest.mark.parametrize("field", ['vclock = "x"', 'time_ns = { column = "x", unit = "ms" }'])
     def test_a_long_value(self, tmp_path: Path, field: str) -> None:
         values = ["a=1" if "vclock" in field else "5", "1" * 10**6 + "!"]
-        (tmp_path / "x.jsonl").write_text(
-            "".join(json.dumps({"p": "a", "k": "internal", "x": x}) + "\n" for x in values)
-        )
+        (tmp_path / "x.jsonl").write_text("\n".join(json.dumps({"p": "a", "k": "internal", "x": x}) for x in values))
         (tmp_path / "x.toml").write_text(f'[event]\nprocess = "p"\nkind = "k"\n{field}\n')
         assert read_trace(tmp_path / "x.jsonl", str(tmp_path / "x.toml")).set_aside.count == 1
 

@@ -26,6 +26,7 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if request.param == "compiled" else 1 << 60)
     if request.param == "component by component":
         monkeypatch.setattr("tracekit.order.happens_before.CELLS", 0)
+        monkeypatch.setattr("tracekit.order.happens_before.WALKED", 2)
 
 
 def check_against_definition(rows: list[Row]) -> None:

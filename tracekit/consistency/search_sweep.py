@@ -312,9 +312,8 @@ class Sweep:
         calls, took = len(self.known), getattr(self.cells.actions.values, "took", 0.0)
         state, missing = int(self.progress[layout.STATE]), int(self.progress[layout.ARGUMENT])
         pending = self.work[: int(self.progress[layout.PENDING])]
-        asking = (self.actions[pending, moves.EFFECT] == COMPUTED) | (self.actions[pending, moves.EFFECT] == ANY)
-        arguments = self.actions[pending[asking], moves.VALUE]
-        for argument in {missing, *arguments[arguments >= 0].tolist()}:
+        others = self.actions.take(pending, axis=0)[:, moves.EFFECT : moves.VALUE + 1].tolist()
+        for argument in {missing, *(value for effect, value in others if effect in (COMPUTED, ANY) and value >= 0)}:
             if (state, argument) in self.known:
                 continue
             self.known.add((state, argument))

@@ -25,7 +25,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Messages, Origin
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import Recovered, recover
-from tracekit.sets import factorize, order_by
+from tracekit.sets import factorize, order_by, unique
 from tracekit.trace.memory import installed
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -148,6 +148,8 @@ class HappensBefore:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
         asked, which = factorize(process)
+        if len(asked) > WALKED and len(few := unique(receive)) <= WALKED:
+            return self.frontiers(self.receives[few])[np.searchsorted(few, receive), process]
         which = which.reshape(process.shape)
         found, width = np.zeros(process.shape, np.int64), max(1, CELLS // len(self.receives))
         for start in range(0, len(asked), width):

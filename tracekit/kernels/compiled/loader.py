@@ -91,13 +91,13 @@ class MachineCode:
         self._engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
         self._engine.finalize_object()
         self._parameters = list(parameters(types))
-        self._entry = ctypes.CFUNCTYPE(ctypes.c_int32, *self._parameters)(self._engine.get_function_address(ENTRY))
+        self._entry = ctypes.CFUNCTYPE(ctypes.c_int32)(self._engine.get_function_address(ENTRY))
         self._last: tuple[list[weakref.ref[Any]], list[Any]] = [], []
 
     def __call__(self, *arguments: Any) -> Any:
         result = np.zeros((), np.intp if self._returns is None else self._returns)
         raised = ctypes.POINTER(_Raised)()
-        status = self._entry(result.ctypes.data, ctypes.byref(raised), *self._converted(arguments))
+        status = self._entry(POINTER(result.ctypes.data), ctypes.byref(raised), *self._converted(arguments))
         if status not in (RETURNED, RETURNED_NONE):
             error, texts, _ = pickle.loads(ctypes.string_at(raised[0].pickled, raised[0].size))
             raise error(*texts or ())
