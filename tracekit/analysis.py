@@ -42,7 +42,7 @@ def analyze(
     check: a name or glob of checks, or several: these are required. Without it, those that the trace claims; without
         claims, the defaults.
     expect: a consistency model: it and all weaker ones are required, and no other model.
-    everything: run the other checks as well though `check` or `expect` says what to look at.
+    everything: run the other checks as well, though `check` or `expect` says what to look at, or they are much work.
     progress: called with a check's name before it runs, how many are done, how many there are.
 
     Raises
@@ -70,7 +70,8 @@ def analyze(
             applicable |= on_request(asked, execution)
     required = {name for name, c in applicable.items() if _is_required(c, execution, named, wanted)}
     chosen = {n: c for n, c in applicable.items() if everything or n in required or not (named or wanted)}
-    found, left = _outcomes(chosen, execution, required, named | (wanted or set()), progress)
+    spare_s = float("inf") if everything else effort.allowance(required, execution)
+    found, left = _outcomes(chosen, execution, required, named | (wanted or set()), spare_s, progress)
     unknown = {name for name in required - named if found[name].verdict is Verdict.UNKNOWN}
     required -= {name for name in unknown for glob in execution.trace.run.undecidable if fnmatchcase(name, glob)}
     results = [replace(found[name], check=name, required=name in required) for name in sorted(found)]
@@ -102,17 +103,19 @@ def _outcomes(
     execution: Execution,
     required: set[str],
     asked: set[str],
+    spare_s: float,
     progress: Progress | None,
 ) -> tuple[dict[str, CheckResult], list[str]]:
     """Every check's result by name, and what was left out as too much work for what nobody requires.
 
     Required ones run first. What the ladder answers is not run, unless it was asked for by name.
+    spare_s: what the others may cost together, by `effort`.
     """
     found: dict[str, CheckResult] = {}
     left: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
     models = ladder.comparable(execution) if several else frozenset()
-    interrupted, spare_s = False, effort.allowance(required, execution)
+    interrupted = False
     for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
         if progress:
             progress(name, done, len(applicable))

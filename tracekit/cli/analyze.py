@@ -55,7 +55,7 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     help="Require these checks: raft.*, clock.vector.",
     shell_complete=offer(checks),
 )
-@click.option("--all", is_flag=True, help="With --check or --expect: run the other checks as well.")
+@click.option("--all", is_flag=True, help="Also run checks that are not asked for, or are much work.")
 @click.option(
     "--never", multiple=True, metavar="EXPR", help="Require that EXPR is false in every possible global state."
 )
