@@ -192,6 +192,7 @@ FEW = st.integers(0, 2)
 @examples(100, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.lists(st.tuples(st.sampled_from(KINDS), FEW, FEW, FEW, FEW, st.sampled_from("ab")), min_size=3, max_size=9))
 @example([("internal", 0, 0, up, 0, "a") for up in (0, 0, 0, 2)] + [("consumer", 0, 0, 0, 2, "a")])
+@example([("client", 0, 0, 0, 0, "b"), ("client", 0, 0, 0, 0, "a"), ("internal", 0, 0, 0, 0, "b")])
 def test_coarse_or_skewed_clocks_are_never_a_violation(tmp_path: Path, drawn: list[tuple[Any, ...]]) -> None:
     spans = [
         span(k, kind, start + 1, start + 1 + took, max(k - 1 - up, 0), service, links=[max(k - link, 0)] * bool(link))

@@ -267,6 +267,7 @@ class _Reading:
         fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
         answered = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
         answered &= self.number["failed"][self.kept][caller] <= 0  # who gave up got no answer
+        answered &= ~isin(called, caller[answered])  # an end is one event: it takes an answer, or gives one
         back = np.flatnonzero(answered)
         return _Pairs(
             np.concatenate([sender, called[back]]), np.concatenate([receiver, caller[back]]),
