@@ -121,6 +121,16 @@ def test_a_key_may_be_lost_only_if_all_its_hosts_fail_at_once() -> None:
     assert "although only n2 failed since its last copy was made" in one_by_one.violations[0].summary
 
 
+def test_a_host_that_left_may_be_back_unless_the_ring_has_closed_without_it() -> None:
+    stores = ("n1 dht.store dht.key=k", "n2 dht.store dht.key=k", "n3 dht.store dht.key=other")
+    leaves = ("n2 dht.drop dht.key=k", "n2 dht.state dht.node=25 dht.status=left")
+    closed = ("n1 dht.state dht.node=10 dht.successor=40", MEMBERS[2])
+    run = (*MEMBERS, *stores, "n1 dht.put dht.key=k dht.replicas=2", *leaves, *closed)
+    for name, more in (("replication", ()), ("durability", ("n1 dht.drop dht.key=k",))):
+        assert judged(name, *run, *more, *closed) is Verdict.VIOLATED
+        assert judged(name, *run, *more, *MEMBERS[::2]) is Verdict.UNKNOWN
+
+
 def test_a_key_that_was_deleted_is_not_lost() -> None:
     dropped = ("n1 dht.drop dht.key=k", "n2 dht.drop dht.key=k")
     assert keep(*dropped).verdict is Verdict.VIOLATED

@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import numpy as np
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.deletions import blank, correct_run, only, selections, shorter, violated, without
@@ -47,6 +47,7 @@ def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
 
 @examples(60)
 @given(DRAWN, DRAWN, st.booleans())
+@example(15284, 7092, True)  # a host left, and came back after the end of its log
 def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> None:
     draw, whole = Random(drawn), trace(run(seed, mistakes=False))
     for left_out in selections(whole, draw, 3):

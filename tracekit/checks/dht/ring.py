@@ -212,10 +212,15 @@ class Ring(Timeline):
 
     @cached_property
     def gone(self) -> Bool:
-        """Shape (names,): hosts that have left, or crashed for good: what they hold does not count."""
+        """Shape (names,): hosts that have left, or crashed for good: what they hold does not count.
+
+        One whose log ends early may have come back, unless the others have settled in a ring without it.
+        """
         latest = self.states[np.argsort(-self.states.at)].first("process")
         crashed = self.kind(Kind.CRASH)[self.last[latest.process]] & self.whole[latest.process]
-        return isin(np.arange(len(self.names)), latest.process[crashed | (latest.member == OUT)])
+        closed = isin(self.members.successor, self.members.node) & self.attending[self.members.process]
+        left = (latest.member == OUT) & (self.attending[latest.process] | (closed.all() and not self.unsettled))
+        return isin(np.arange(len(self.names)), latest.process[crashed | left])
 
     def throughout(self, nodes: Stays, since: Int64, until: Int64) -> Answers:
         """Whether nodes were on the ring from one event to another, pair by pair. MAYBE: they were there before, and
