@@ -80,6 +80,9 @@ def least_validity(run: Run) -> set[Any]:
     """Values that are proposed though all who propose show what they are asked for."""
     found = set()
     proposers = {p for _, p, *_ in run.starts + run.prepares + run.requests}
+    for row in run.rows:  # whoever is answered has asked, even if that is not recorded
+        if row.get("name") in ("paxos.promise", "paxos.accepted") and row["kind"] == "receive":
+            proposers.add(row["process"])
     for instance, value in validity(run):
         places = [e for e, _, i, _, v in run.requests if (i, v) == (instance, value)]
         shown = proposers <= {p for _, p, *_ in run.submitted}

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.oracle import paxos as oracle
@@ -79,6 +79,7 @@ def acceptors_of(processes: int) -> list[str]:
 
 @examples(80)
 @given(STEPS, PROCESSES, st.booleans())
+@example([(0, 3, 0, 0), (0, 0, 7, 0), (2, 0, 1, 0), (2, 0, 4, 0)], 4, True)  # two proposers of one ballot
 def test_definitions_where_rules_are_broken(steps: list[Step], processes: int, together: bool) -> None:
     compare(play(steps, processes, together, mistakes=True), acceptors_of(processes))
 
@@ -150,8 +151,21 @@ def test_definitions_on_nonsense(rows: list[Row]) -> None:
         assert (result.violations_total, result.verdict) == (named[name].violations_total, named[name].verdict)
 
 
+@pytest.mark.parametrize("values", ["xy", "yx"])
+def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(values: str) -> None:
+    step = {"process": "a", "kind": "internal", "paxos.instance": 1}
+    rows = [{**step, "name": "paxos.init", "paxos.acceptors": ["a"]}]
+    for ballot, value in ((0, values[0]), (0, values[1]), (1, "x")):
+        rows.append({**step, "name": "paxos.accepted", "paxos.ballot": ballot, "paxos.value": value})
+    (found,) = compare(rows, ["a"])["paxos.value-choice"].violations
+    assert "a had accepted y (ballot 0)" in found.summary
+
+
 @examples(40)
 @given(STEPS, PROCESSES, st.booleans())
+@example(
+    [(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 0), (0, 1, 2, 0), (2, 0, 0, 0)], 2, False
+)  # accepted after the proposal
 def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, together: bool) -> None:
     trace = trace_of(play(steps, processes, together, mistakes=True))
     execution = Execution(trace)

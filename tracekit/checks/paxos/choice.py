@@ -35,32 +35,39 @@ class Choices:
 def choices(proposals: Steps, votes: Steps, group: Acceptors, absent: int) -> Choices:
     """Judges distinct proposals, by instance, ballot and value. O(proposals x acceptors), and sorting the votes.
 
-    votes: those of the group's members. absent: of how many acceptors nothing is recorded.
+    votes: distinct ones of the group's members, by instance, ballot, process and value.
+    absent: of how many acceptors nothing is recorded.
     """
     ballots = votes.per("instance", "ballot")
     votes, lower = ballots.facts, ballots.facts[ballots.bounds[:-1]]
     last = np.full((len(ballots) + 1, len(group.members)), -1)  # of each acceptor up to each ballot; behind them, none
     last[ballots.of, np.searchsorted(group.members, votes.process)] = np.arange(len(votes))
     last[:-1] = np.maximum.accumulate(last[:-1], axis=0)
+    alike = votes.per("instance", "ballot", "process")
+    first, values = np.append(alike.bounds[alike.of], -1), np.append(votes.value, -1)
 
-    def held(rows: Int64, instance: Int64) -> tuple[Int64, Int64, Int64]:
-        """The last votes for an instance up to some ballots, and their ballots and values."""
-        found = np.where(last[rows] >= np.searchsorted(votes.instance, instance)[:, None], last[rows], -1)
-        return found, np.append(votes.ballot, -1)[found], np.append(votes.value, -1)[found]
+    def held(rows: Int64, cases: Steps) -> tuple[Int64, Int64, Int64]:
+        """The last votes for each case's instance up to some ballot, and their ballots and values.
+
+        Who accepted several values under one ballot is bound by one that is not the case's.
+        """
+        found = np.where(last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1)
+        found = np.where(values[found] == cases.value[:, None], first[found], found)
+        return found, np.append(votes.ballot, -1)[found], values[found]
 
     since = _known_since(proposals, lower)
-    closed = (held(np.arange(len(lower)), lower.instance)[1] >= since[:-1, None]).sum(axis=1) >= group.blocking
+    closed = (held(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(axis=1) >= group.blocking
     keys = (lower + proposals).codes("instance", "ballot")
     below = np.searchsorted(keys[: len(lower)], keys[len(lower) :]) - 1
     value = proposals.value[:, None]
 
-    found, ballot, other = held(below, proposals.instance)
+    found, ballot, other = held(below, proposals)
     highest = np.where(other == value, ballot, -1).max(axis=1, initial=-1)[:, None]
     bound = (found >= 0) & (other != value) & (ballot >= highest)
     left = bound.sum(axis=1) + absent < group.blocking
 
     whole = np.append(np.maximum.accumulate(np.where(closed, np.arange(len(lower)), -1)), -1)[below]
-    found, ballot, other = held(whole, proposals.instance)
+    found, ballot, other = held(whole, proposals)
     again = np.maximum(since[whole], _before_with_same_value(proposals))[:, None]
     bound = (other >= 0) & (other != value) & (ballot >= again)
     broken = bound.sum(axis=1) >= group.blocking

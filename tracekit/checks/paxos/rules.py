@@ -13,6 +13,7 @@ from tracekit.checks.facts import NOT_KNOWN, differing
 from tracekit.checks.paxos.choice import choices
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
 from tracekit.checks.rules import Finding, every, one, rule
+from tracekit.checks.witness import in_causal_order
 from tracekit.immutable import immutable
 from tracekit.results import Violation
 from tracekit.sets import difference, isin, order_by, unique
@@ -242,17 +243,22 @@ def value_choice(paxos: Paxos) -> Finding:
             {"acceptor": paxos.names[process], "ballot": int(number), "value": paxos.value_name(value)}
             for process, number, value in zip(mine.process, mine.ballot, mine.value, strict=True)
         ]
+        later = paxos.happened(np.full(len(mine), at), mine.at)  # the rule is about lower ballots, not earlier ones
         held = [
-            f"{listed([paxos.names[process] for process in alike.process])} had accepted "
+            f"{listed([paxos.names[process] for process in alike.process])} {'' if later.any() else 'had '}accepted "
             f"{shown(paxos.value_name(alike.value[0]))} (ballot {alike.ballot[0]})"
             for alike in mine.per("ballot", "value")
         ]
         events = [(a, f"accepts {e['value']}, ballot {e['ballot']}") for a, e in zip(mine.at, accepted, strict=True)]
+        events.append((at, f"proposal of ballot {ballot} with {name}"))
+        if later.any():
+            story = in_causal_order(paxos.execution, [paxos.rows[place] for place, _ in events])
+            events.sort(key=lambda event: story.index(paxos.rows[event[0]]))
         return paxos.violation(
             "value-not-left-by-a-quorum",
             f"{who} used {shown(name)} for ballot {ballot}{paxos.where(proposal)}, though {listed(held)}. "
             f"Every majority of the {group.count} acceptors includes {'it' if len(mine) == 1 else 'one of these'}.",
-            [*events, (at, f"proposal of ballot {ballot} with {name}")],
+            events,
             facts={**paxos.about(proposal), "ballot": ballot, "value": name, "accepted": accepted},
         )
 
@@ -346,6 +352,8 @@ def _votes(paxos: Paxos, cases: Steps, steps: Steps, on: tuple[str, ...], record
     # The step of the ballot's own proposer need not be recorded; who may be an acceptor that is not known by name
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")
+    unheard = ~hears[case] | (proposers.process[of] == cases.process[case])  # of another's it would have heard
+    case, of = case[unheard], of[unheard]
     votes[case, proposers.process[of]] = np.maximum(votes[case, proposers.process[of]], MAYBE)
     named = isin(number, case[isin(proposers.process[of], group.members)])
     nameless = (cases.ballot >= 0) & ~named & ((group.unnamed > 0) | ~isin(number, case))
