@@ -17,7 +17,7 @@ def votes(decorator: Any) -> Any:
     @decorator
     class Vote(Fact):
         term: int = 1
-        notes: Any = field(default_factory=list, repr=False)
+        notes: Any = field(default_factory=list, repr=False, compare=False)
 
         @cached_property
         def later(self) -> int:
@@ -49,4 +49,4 @@ def test_wrong_arguments(vote: Any, positional: tuple[int, ...], named: dict[str
 @pytest.mark.parametrize(("decorator", "distinct"), [(immutable, 3), (immutable_value, 2), (dataclass(frozen=True), 2)])
 def test_equality(decorator: Any, distinct: int) -> None:
     vote = votes(decorator)
-    assert len({vote(1, 2, ()), vote(1, 2, ()), vote(1, 3, ())}) == distinct and vote(1) != votes(decorator)(1)
+    assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(1) != votes(decorator)(1)

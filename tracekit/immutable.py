@@ -47,7 +47,7 @@ def immutable_value(cls: type[T]) -> type[T]:
 
 
 def _values(self: Any) -> tuple[Any, ...]:
-    return tuple(getattr(self, name) for name in self.__match_args__)
+    return tuple(getattr(self, f.name) for f in fields(self) if f.compare)
 
 
 def _repr(self: Any) -> str:
