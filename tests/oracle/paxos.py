@@ -173,8 +173,8 @@ def quorum(run: Run) -> set[Any]:
         }
         if len(who & set(run.acceptors)) < run.majority:
             broken.add(("request", process, instance, ballot))
-    for place, process, instance, _, value in run.learned:
-        if ("learned", process, instance, value) in seen:
+    for place, process, instance, _, value in sorted(run.said_chosen):
+        if ("learned", process, instance, value) in seen or run.rows[place]["kind"] == "receive":
             continue
         seen.add(("learned", process, instance, value))
         before = [

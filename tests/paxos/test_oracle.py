@@ -30,8 +30,8 @@ def results(trace: Trace) -> dict[str, CheckResult]:
     return {name: checks()[name].run(execution, Options()) for name in PAXOS}
 
 
-def broken_in(result: CheckResult) -> set[tuple[str, ...]]:
-    """What the violations are about, as the definitions name it."""
+def broken_in(result: CheckResult) -> set[tuple[Any, ...]]:
+    """What the violations are about."""
     found = set()
     for violation in result.violations:
         facts, who = violation.facts, violation.events[-1].event.partition(":")[0]
@@ -44,12 +44,12 @@ def broken_in(result: CheckResult) -> set[tuple[str, ...]]:
             "learned-without-quorum": ("learned", who, facts.get("value")),
             "value-not-left-by-a-quorum": (facts.get("ballot"), facts.get("value")),
         }.get(violation.anomaly, (facts.get("ballot"),))
-        found.add(tuple(sorted(map(str, (*about, facts.get("instance", ""))))))
+        found.add((*about, facts.get("instance")))
     return found
 
 
 def keys(breaches: set[Any]) -> set[tuple[str, ...]]:
-    """Breaches as the definitions have them, as `broken_in` has them."""
+    """Breaches as the definitions or `broken_in` have them, in one form."""
     parts = (breach if isinstance(breach, tuple) else (breach,) for breach in breaches)
     return {tuple(sorted("" if part is None else str(part) for part in breach)) for breach in parts}
 
@@ -59,12 +59,12 @@ def compare(rows: list[Row], acceptors: list[str]) -> dict[str, CheckResult]:
     found_in, run = results(trace_of(rows)), oracle.Run(rows, acceptors)
     for name, definition in oracle.RULES.items():
         result, broken = found_in[name], keys(definition(run))
-        found = broken_in(result)
+        found = keys(broken_in(result))
         assert found <= broken, (name, found - broken, result)
         assert not broken or result.verdict is not Verdict.HOLDS, (name, broken, result)
         if result.violations_total > len(result.violations):
             continue
-        assert len(found) == result.violations_total
+        assert len(broken_in(result)) == result.violations_total
         if name == "paxos.value-choice":
             instances = {instance for instance, *_ in run.proposals}
             assert bool(found) != all(evident.explainable(run, instance) for instance in instances), (name, result)
@@ -98,6 +98,9 @@ def test_silent_where_no_rule_is_broken(steps: list[Step], processes: int, toget
         for name, result in compare(told, acceptors_of(processes)).items():
             if name == "paxos.promise-monotonic" and "no promise of" in "".join(result.reasons):
                 continue  # it was never asked for one, or it did not record that
+            if name == "paxos.value-choice" and result.reasons and not oracle.Run(told, []).any_acceptances:
+                assert "no acceptance is recorded" in result.reasons[0]  # the run ended before anybody accepted
+                continue
             assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
 
 
@@ -166,6 +169,7 @@ def test_who_accepts_two_values_under_one_ballot_leaves_neither_to_the_next(valu
 @example(
     [(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 0), (0, 1, 2, 0), (2, 0, 0, 0)], 2, False
 )  # accepted after the proposal
+@example([(0, 0, 0, 0), (2, 0, 0, 0), (2, 0, 0, 1), (2, 0, 0, 0), (0, 1, 2, 0)], 2, False)  # learned after chosen
 def test_a_witness_is_in_causal_order(steps: list[Step], processes: int, together: bool) -> None:
     trace = trace_of(play(steps, processes, together, mistakes=True))
     execution = Execution(trace)

@@ -13,7 +13,6 @@ from tracekit.checks.facts import NOT_KNOWN, differing
 from tracekit.checks.paxos.choice import choices
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
 from tracekit.checks.rules import Finding, every, one, rule
-from tracekit.checks.witness import in_causal_order
 from tracekit.immutable import immutable
 from tracekit.results import Violation
 from tracekit.sets import difference, isin, order_by, unique
@@ -52,7 +51,7 @@ def validity(paxos: Paxos) -> Finding:
         return paxos.violation(
             "value-never-put-forward",
             f"{paxos.name(at)} {what}",
-            [(a, paxos.text(a)) for a in dict.fromkeys([at, *news])],
+            paxos.story([(a, paxos.text(a)) for a in dict.fromkeys([at, *news])]),
             facts={**paxos.about(value), "value": name, "learned": len(news) > 0},
         )
 
@@ -111,7 +110,7 @@ def agreement(paxos: Paxos) -> Finding:
         return paxos.violation(
             "two-values-chosen",
             f"Two values were chosen{paxos.where(pair)}: {how[0]}, and {how[1]}. Only one may ever be chosen.",
-            events,
+            paxos.story(events),
             facts={**paxos.about(pair), "values": names},
             rivals=deciding,
         )
@@ -250,15 +249,11 @@ def value_choice(paxos: Paxos) -> Finding:
             for alike in mine.per("ballot", "value")
         ]
         events = [(a, f"accepts {e['value']}, ballot {e['ballot']}") for a, e in zip(mine.at, accepted, strict=True)]
-        events.append((at, f"proposal of ballot {ballot} with {name}"))
-        if later.any():
-            story = in_causal_order(paxos.execution, [paxos.rows[place] for place, _ in events])
-            events.sort(key=lambda event: story.index(paxos.rows[event[0]]))
         return paxos.violation(
             "value-not-left-by-a-quorum",
             f"{who} used {shown(name)} for ballot {ballot}{paxos.where(proposal)}, though {listed(held)}. "
             f"Every majority of the {group.count} acceptors includes {'it' if len(mine) == 1 else 'one of these'}.",
-            events,
+            paxos.story([*events, (at, f"proposal of ballot {ballot} with {name}")]),
             facts={**paxos.about(proposal), "ballot": ballot, "value": name, "accepted": accepted},
         )
 
@@ -454,7 +449,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
             summary = f"{name} began ballot {number}{where} twice. A proposer never uses a number again.{forgot}"
             facts |= {"proposers": [name]}
         events = [(at, paxos.text(at)) for at in (pair.at[0], *restarts, pair.at[1])]
-        return paxos.violation(anomaly, summary, events, facts=facts, rivals=pair.at)
+        return paxos.violation(anomaly, summary, paxos.story(events), facts=facts, rivals=pair.at)
 
     reasons = paxos.incomplete("paxos.start_ballot", "paxos.prepare", "paxos.accept", "paxos.accepted")
     return Finding(len(ballots), broken, describe, lambda: broken, reasons=reasons)

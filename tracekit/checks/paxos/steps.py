@@ -307,6 +307,17 @@ class Paxos(Timeline):
 
     # In words
 
+    def story(self, events: list[tuple[Any, str]]) -> list[tuple[Any, str]]:
+        """Places of a witness with their words, so that the last one happened before none of the others.
+
+        The rules order steps by ballot, which need not be the order in which they were taken.
+        """
+        last = events[-1]
+        for event in events:
+            if self.execution.happens_before.precedes(self.rows[last[0]], self.rows[event[0]]):
+                last = event
+        return [*(event for event in events if event is not last), last]
+
     def listed_names(self, processes: Int64) -> str:
         """``n1, n2 and n3``; empty for nobody."""
         return listed([self.names[process] for process in processes]) if len(processes) else ""
