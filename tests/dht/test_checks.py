@@ -29,6 +29,11 @@ def test_nothing_is_expected_of_a_ring_that_was_not_left_alone() -> None:
     assert moving.verdict is Verdict.UNKNOWN and "not marked quiescent" in moving.reasons[0]
 
 
+def test_a_violation_says_so_where_the_ends_of_logs_are_assumed() -> None:
+    assert ring(RING, coverage={row["process"]: {"end": True} for row in RING}).rests_on == ()
+    assert ring(RING).rests_on[0].startswith("ends: ")
+
+
 def test_a_successor_of_which_nothing_is_recorded_may_be_right() -> None:
     assert ring([state("n1", 10, 17), *RING[1:]]).verdict is Verdict.UNKNOWN
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import numpy as np
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -54,6 +55,15 @@ def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> N
         assert not violated(without(whole, left_out, indexed), "dht"), left_out
     for part in cut(whole, draw, indexed):
         assert not violated(part, "dht")
+
+
+@pytest.mark.parametrize("seed", [23, 78, 151])
+def test_a_log_may_end_at_any_event(seed: int) -> None:
+    whole = trace(run(seed, mistakes=False))
+    whole, rows = replace(whole, run=replace(whole.run, coverage={})), np.arange(len(whole))
+    for end in rows:
+        kept = (rows < end) | (whole.process != whole.process[end])
+        assert not violated(only(whole, rows[kept], indexed=True), "dht"), end
 
 
 def test_a_host_whose_log_begins_late_may_hold_copies_from_before() -> None:

@@ -326,9 +326,11 @@ class Ring(Timeline):
 
     @cached_property
     def attending(self) -> Bool:
-        """Shape (names,): processes whose log goes on after the last change anywhere, or is declared to have its end.
-        Others may have stopped, or have done something that is not recorded."""
-        changes = np.concatenate([self.states.at[self.states.changed], self.stored.at, self.resets])
+        """Shape (names,): processes whose log is declared to have its end, or goes on after the last change anywhere
+        and into the last round of states. Others may have stopped, or have done something that is not recorded."""
+        states = self.states
+        earlier = states.changed | ~isin(states.at, self.final.at)
+        changes = np.concatenate([states.at[earlier], self.stored.at, self.resets])
         there = self.whole.copy()
         if len(changes):
             latest = changes[self.time.in_order(changes)[-1]]
@@ -336,6 +338,12 @@ class Ring(Timeline):
             last = self.last[processes]
             there[processes] |= self.time.before(np.full(len(last), latest), last) | (self.process[latest] == processes)
         return there
+
+    def assumed_ends(self, answers: Answers) -> tuple[str, ...]:
+        """What a violation at the end of the run rests on: no log can show that its very last events are there."""
+        if NO not in answers or self.whole[self.states.process].all():
+            return ()
+        return ("ends: a host whose log goes on after the last recorded change made no later one (assumed)",)
 
     @cached_property
     def unseen(self) -> int:

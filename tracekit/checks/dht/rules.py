@@ -114,7 +114,8 @@ def one_ring(ring: Ring) -> Finding:
         )  # fmt: skip
 
     why = ring.unsettled or "nodes may have changed after their last event, or their links are not recorded"
-    return every(nodes, answer(right, right | known), describe, why)
+    answers = answer(right, right | known)
+    return every(nodes, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
 
 # Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia et al. 2007, 4.3)
@@ -144,7 +145,7 @@ def replication(ring: Ring) -> Finding:
         )  # fmt: skip
 
     why = ring.unsettled or "it may have copies that are not recorded, or dht.replicas is not recorded"
-    return every(puts, answers, describe, why)
+    return every(puts, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
 
 def _number(copies: Copies, keys: Facts) -> Int64:
@@ -182,6 +183,7 @@ def durability(ring: Ring) -> Finding:
         gone, excused, describe,
         "other hosts may hold it, or may have left, or dht.replicas is not recorded", examined=len(ring.puts),
         facts={"lost": len(gone), "lost as too many hosts failed": int((excused == YES).sum())},
+        rests_on=ring.assumed_ends(excused),
     )  # fmt: skip
 
 
