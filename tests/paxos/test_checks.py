@@ -54,6 +54,15 @@ def promises(process: str, ballot: int, **fields: Any) -> Row:
     return row(process, "promise", "send", ballot=ballot, promised=ballot, **fields)
 
 
+@pytest.mark.parametrize("answer", ["promise", "accepted"])
+@pytest.mark.parametrize("state", [{}, {"promised": 2}, {"accepted_ballot": 1, "accepted_value": "x"}])
+def test_an_answer_to_oneself_may_arrive_after_a_higher_promise(answer: str, state: Row) -> None:
+    sent, late = (row("a", answer, kind, ballot=1, value="x", message=1, peer="a") for kind in ("send", "receive"))
+    rows = [sent, promises("a", 2), late | row("a", answer, "receive", **state)]
+    for recorded in (rows, rows[1:]):
+        assert not check(trace_of(recorded), "promise-monotonic").violations
+
+
 def test_two_values_learned() -> None:
     (found,) = check(trace_of(TWO_LEARNED), "agreement").violations
     assert found.anomaly == "two-values-chosen"

@@ -184,7 +184,9 @@ def _acts(paxos: Paxos) -> _Act:
     """Acceptances, then promises, of which the process that took the step says when."""
     states, told = paxos.own(paxos.accepted_states), paxos.own(paxos.accepted_messages)
     # Some events are acceptances; else one lies between a state and an earlier one that differs
-    answers = paxos.named("paxos.accepted") | (paxos.named("paxos.accept") & (paxos.ballot == paxos.accepted_ballot))
+    late = paxos.kind(Kind.RECEIVE)  # an answer, one's own as well, arrives some time after the step
+    answers = paxos.named("paxos.accepted") & ~late
+    answers |= paxos.named("paxos.accept") & (paxos.ballot == paxos.accepted_ballot)
     accepted = (states + told).by("at").first("process", "instance", "ballot")
     accepted = accepted[answers[accepted.at]]
     states = states.per("process", "instance").facts
@@ -192,8 +194,8 @@ def _acts(paxos: Paxos) -> _Act:
     before = np.where(same, np.roll(states.at, 1), NOT_KNOWN)
     changed = (~same | (states.ballot != np.roll(states.ballot, 1))) & ~isin(states.at, accepted.at)
     promises = paxos.own(paxos.promises).by("at")
-    stated, first = paxos.promised >= 0, promises.first("process", "instance", "ballot")
-    promises = promises[stated[promises.at]] + first[~stated[first.at]]
+    state, first = paxos.promised, promises.first("process", "instance", "ballot")
+    promises = promises[state[promises.at] == promises.ballot] + first[(state[first.at] < 0) & ~late[first.at]]
     steps = accepted + states[changed] + promises
     after = np.concatenate([accepted.at - 1, before[changed], promises.at - 1])
     return _Act(**steps.columns, after=after, accepts=np.arange(len(steps)) < len(steps) - len(promises))
