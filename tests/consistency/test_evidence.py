@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.consistency.histories import histories, trace_of
@@ -118,6 +118,7 @@ def test_each_mistake_has_its_name(ops: list[Op], anomaly: str, says: str) -> No
 
 @examples(120)
 @given(histories(unique=True, most=8, outcomes=("ok", "ok", "info")))
+@example([Op("write", 100, None, "ok", 4, 8), Op("read", None, 100, "ok", 3, 5), Op("read", None, None, "ok", 8, 8)])
 def test_edges_of_witnesses_go_forward(ops: list[Op]) -> None:
     if relevant(ops):
         for violation in judge(trace_of(ops, clock="index"), "register:initial=nil").violations:

@@ -246,15 +246,20 @@ class History:
     ) -> Violation:
         """A violation by the few operations that show it: the culprit last, the others before it in real time.
 
-        What had ended when the culprit did stands at its completion, what was still open at its invocation.
+        What had ended when the culprit did stands at its completion, what was still open at its invocation; so does a
+        write that was read before it was answered.
         """
         start, end = self.operations.start, self.operations.end
         over = end[culprit]
         shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
+        tied = [(int(one), int(other), reason) for one, other, reason in ties]
+        for write, read, reason in tied:
+            if reason == READS_FROM and write != culprit and start[write] <= end[read] < end[write]:
+                shown[write] = False
         rows = {o: self.row(o, ended) for o, ended in shown.items()}
         ordered = sorted(rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o]))
         place, edges = {o: at for at, o in enumerate(ordered)}, []
-        for one, other, reason in ((int(one), int(other), reason) for one, other, reason in ties):
+        for one, other, reason in tied:
             back = reason == BEFORE and place[one] > place[other]
             edges.append(
                 (rows[other], rows[one], "ended before that began") if back else (rows[one], rows[other], reason)
