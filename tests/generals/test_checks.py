@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.deletions import blank, correct_run, selections, shorter, violated, without
@@ -49,6 +49,7 @@ def test_definitions_where_generals_do_as_they_like(seed: int) -> None:
 
 @examples(10)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
+@example(2, 168, True)  # several battles, and none is named
 def test_what_is_left_out_breaks_no_rule(seed: int, drawn: int, indexed: bool) -> None:
     draw, trace = Random(drawn), correct_run("byzantine-generals", seed, 4, operations=4)
     for left_out in selections(trace, draw, 4):

@@ -51,6 +51,13 @@ class Generals(Timeline):
         at = np.flatnonzero(self.named(name) & (order >= 0) & self.honest[self.process] & ((battle >= 0) | ~names_some))
         return self.in_file_order(Orders(at, battle[at], order[at]))
 
+    @cached_property
+    def doubt(self) -> str:
+        """Why orders without a battle may be of several; empty where nothing says so."""
+        again = len(self.given) > 1 or len(unique(self.process[self.obeyed.at])) < len(self.obeyed)
+        unnamed = again and not self.present("generals.battle").any()
+        return "orders are given or obeyed several times, and generals.battle is not recorded" if unnamed else ""
+
     def battle(self, at: int) -> str:
         """`` in battle 3``; nothing where there is only one."""
         return f" in battle {self.value('generals.battle', at)}" if self.present("generals.battle")[at] else ""
@@ -102,8 +109,8 @@ def agreement(g: Generals) -> Finding:
         )  # fmt: skip
 
     return one(
-        "order", per=["battle"], of=g.obeyed, describe=describe, certain=np.full(len(g.obeyed), True),
-        examined=len(g.obeyed), broken_assumptions=g.broken_assumptions,
+        "order", per=["battle"], of=g.obeyed, describe=describe, certain=np.full(len(g.obeyed), not g.doubt),
+        doubt=g.doubt, examined=len(g.obeyed), broken_assumptions=g.broken_assumptions,
     )  # fmt: skip
 
 
@@ -125,6 +132,6 @@ def validity(g: Generals) -> Finding:
         )
 
     return every(
-        obeyed, answer(obeyed.order == given.order), describe, certain=np.full(len(obeyed), True),
-        broken_assumptions=g.broken_assumptions,
+        obeyed, answer(obeyed.order == given.order), describe, certain=np.full(len(obeyed), not g.doubt),
+        doubt=g.doubt, broken_assumptions=g.broken_assumptions,
     )  # fmt: skip
