@@ -153,6 +153,7 @@ class TestOutput:
         done = tracekit("analyze", "bad.parquet", "--report", "/dev/full")
         assert done.returncode == 2
         assert "VIOLATED" in done.stdout and "error[TK109]" in done.stderr
+        assert "exit 2" in done.stdout and "HTML report: /dev/full" not in done.stdout
 
     @pytest.mark.parametrize("spelled", ["good.parquet", "./good.parquet", "linked.parquet"])
     def test_a_report_never_overwrites_the_trace(self, tracekit: Run, traces: Path, spelled: str) -> None:

@@ -171,11 +171,12 @@ class CheckedRun:
 
 @immutable_value
 class Outcome:
-    """All runs; by path why files could not be checked; how many files were no recordings."""
+    """All runs; by path why files could not be checked; how many were no recordings; outputs that failed."""
 
     runs: Sequence[CheckedRun]
     errors: Mapping[str, TracekitError]
     skipped: int = 0
+    unwritten: Sequence[TracekitError] = ()
 
     @property
     def statuses(self) -> Counter[Status]:
@@ -184,8 +185,8 @@ class Outcome:
 
     @property
     def exit_code(self) -> int:
-        """That of the worst run."""
-        return worst(self.statuses).exit_code
+        """That of the worst run; 2 if an output could not be written."""
+        return 2 if self.unwritten else worst(self.statuses).exit_code
 
     @property
     def tally(self) -> str:

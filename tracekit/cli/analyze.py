@@ -199,17 +199,20 @@ def command(
             _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
     outcome = Outcome(known.mark_gone(checked) if known else checked, inputs.errors, len(inputs.skipped))
     _print(outcome, shown)
-    if checked:
-        _log(summarize(outcome, style, verbose, width(), report), shown)
     for name, file in files:  # after the verdict, which they must not cost
         with _surviving(unwritten):
             _write(outcome, name, file)
+    reported = None
     if report and pages:
         with _surviving(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
 
             write_report(pages, report, size=round(report_size * 1e6), assets=assets)
-    return 2 if unwritten else outcome.exit_code
+            reported = report
+    outcome = replace(outcome, unwritten=unwritten)
+    if checked:
+        _log(summarize(outcome, style, verbose, width(), reported), shown)
+    return outcome.exit_code
 
 
 @contextmanager
