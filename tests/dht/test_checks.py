@@ -101,6 +101,13 @@ def test_a_node_that_nobody_knows_yet_need_not_be_found() -> None:
     assert look(*known, *call("n1", 40), *known) is Verdict.VIOLATED
 
 
+def test_a_lookup_may_have_begun_before_its_log() -> None:
+    _, ends = call("c1", 40)
+    assert look(*MEMBERS, ends, *MEMBERS) is Verdict.UNKNOWN, "c1 may have asked before n2 joined"
+    assert look(*MEMBERS, "n1 dht.lookup dht.call=1 dht.position=30", ends, *MEMBERS) is Verdict.UNKNOWN
+    assert look(*MEMBERS, "c1 dht.init", ends, *MEMBERS) is Verdict.VIOLATED
+
+
 def test_processes_may_number_their_own_calls() -> None:
     (begins, ends), others = call("n3", 40), call("n1", 25)
     early = MEMBERS[0], MEMBERS[2], begins, MEMBERS[1]

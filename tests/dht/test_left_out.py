@@ -49,6 +49,7 @@ def test_beginnings_ends_and_fields_left_out(seed: int, drawn: int) -> None:
 @examples(60)
 @given(DRAWN, DRAWN, st.booleans())
 @example(15284, 7092, True)  # a host left, and came back after the end of its log
+@example(15625, 15625, True)  # a log begins within a lookup
 def test_parts_of_small_runs_left_out(seed: int, drawn: int, indexed: bool) -> None:
     draw, whole = Random(drawn), trace(run(seed, mistakes=False))
     for left_out in selections(whole, draw, 3):

@@ -94,7 +94,7 @@ def test_more_evidence_never_gives_a_weaker_answer(
     known = violated(trace, "paxos").keys()
     for _ in range(3):
         trace = lessened(trace, draw, indexed)
-        if not len(trace):
+        if not parts(trace, False):  # nothing is left, or only faults
             return
         less = violated(trace, "paxos").keys()
         assert less <= known, less - known

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tests.deletions import blank, selections, shorter, violated, without
@@ -26,6 +26,7 @@ def test_sorts_of_events_left_out(seed: int, drawn: int, indexed: bool, byzantin
 
 @examples(12)
 @given(RUNS, DRAWN, st.booleans())
+@example(1, 7366, False)  # the logs of a client and of the primary both lack a request
 def test_fields_beginnings_and_ends_left_out(seed: int, drawn: int, indexed: bool) -> None:
     draw, trace = Random(drawn), simulated(seed, byzantine="none")
     fields = sorted(name for name in trace.columns if name.startswith("pbft."))

@@ -14,7 +14,7 @@ from tests.strategies import examples
 @given(st.integers(0, 2**32))
 def test_definitions_where_replicas_go_wrong(seed: int) -> None:
     rows = anything(seed)
-    recorded = trace(rows)
+    recorded = trace(rows, coverage={client: {"start": True, "end": True} for client in ("c1", "c2")})
     for name, definition in oracle.RULES.items():
         broken = definition(rows)
         assert check(recorded, name).violations_total == len(broken), (name, broken)

@@ -283,6 +283,10 @@ class Timeline:
         vague = np.flatnonzero(events & ~present)
         return (f"{column} is missing at {self.event(int(vague[0]))}",) if len(vague) and present.any() else ()
 
+    def declared_with(self, end: str) -> Bool:
+        """Shape (names,): processes whose log is declared to have its ``start``, or its ``end``."""
+        return np.array([self.trace.run.coverage.get(name, {}).get(end) is True for name in self.names], np.bool_)
+
     def starts_with(self, *names: str) -> Bool:
         """Shape (names,): processes whose first event of a domain is its start. A log that begins later may have
         another start in it. names: ``raft.init``."""

@@ -67,6 +67,13 @@ class Calls(Facts):
 
 
 @immutable
+class Lookups(Calls):
+    """bounded: whether it began no earlier than at `began`; else it may have begun before its process's log."""
+
+    bounded: Bool
+
+
+@immutable
 class Moves(Calls):
     """Copies made in a rebalancing. node: the host's first one at or after the key, of all that it ever had. arc: a
     number for the nodes that the key lies between."""
@@ -249,12 +256,15 @@ class Ring(Timeline):
         return np.where(own, latest, np.where(end - first == 1, begins[first], -1))
 
     @cached_property
-    def lookups(self) -> Calls:
+    def lookups(self) -> Lookups:
         """Lookups that found a node. One without a recorded beginning may have begun with its process."""
         at = np.flatnonzero(self.named("dht.found"))
-        began = self.begun("dht.lookup", at)
-        began = np.where(began >= 0, began, self.begin[at])
-        return Calls(at, began, self.process[at], self.rank("dht.position")[at], self.rank("dht.owner")[at])
+        began, position, process = self.begun("dht.lookup", at), self.rank("dht.position"), self.process[at]
+        # Another process may have used the same number for another lookup
+        recorded = (began >= 0) & ((position[began] < 0) | (position[began] == position[at]))
+        bounded = recorded | (self.starts_with("dht.init", "dht.restart") | self.declared_with("start"))[process]
+        began = np.where(recorded, began, self.begin[at])
+        return Lookups(at, began, process, position[at], self.rank("dht.owner")[at], bounded)
 
     @cached_property
     def moved(self) -> Moves:
@@ -321,8 +331,7 @@ class Ring(Timeline):
     @cached_property
     def whole(self) -> Bool:
         """Shape (names,): processes that are declared recorded to their end."""
-        ends = [self.trace.run.coverage.get(name, {}).get("end") is True for name in self.names]
-        return np.array(ends, np.bool_) & self.trace.complete
+        return self.declared_with("end") & self.trace.complete
 
     @cached_property
     def attending(self) -> Bool:

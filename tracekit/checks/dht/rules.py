@@ -76,11 +76,11 @@ def lookup(ring: Ring) -> Finding:
         )  # fmt: skip
 
     wrong = judged & ((skipped >= 0) | (absent >= 0))
-    return every(
-        calls, np.where(wrong, NO, answers), describe,
-        "dht.state of the node that was found is not recorded, or a nearer one may still have been on the ring",
-        rests_on=(f"order between hosts: {ring.time.text}",) * bool(wrong.any()),
-    )  # fmt: skip
+    answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
+    why = "dht.state of the node that was found is not recorded, or a nearer one may still have been on the ring"
+    if (wrong & ~calls.bounded).any():
+        why = f"a lookup may have begun before its log (record dht.lookup or dht.init), or {why}"
+    return every(calls, answers, describe, why, rests_on=(f"order between hosts: {ring.time.text}",) * (NO in answers))
 
 
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")

@@ -195,7 +195,7 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> B
     a crash nor a lease that runs out at the service leaves a line in their logs."""
     mine, locks = holdings.all[which], holdings.locks
     last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
-    ends = np.array([bool(locks.trace.run.coverage.get(name, {}).get("end")) for name in locks.names], np.bool_)
+    ends = locks.declared_with("end")
     leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])  # for so long, whatever becomes of it
     alone = (mine.process == mine.holder) & ~leased & bool(holdings.given_back)
     silent: Bool = alone & ~ends[mine.process] & ~holdings.time.before(at, last)

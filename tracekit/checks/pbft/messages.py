@@ -250,8 +250,7 @@ class Pbft(Timeline):
     def starts(self) -> Bool:
         """Shape (names,): whose start is recorded; or declared to be, where no process records one."""
         shown = self.starts_with("pbft.init")
-        ends = self.trace.run.coverage
-        return shown if shown.any() else np.array([ends.get(name, {}).get("start", False) for name in self.names])
+        return shown if shown.any() else self.declared_with("start")
 
     # In words
 

@@ -109,6 +109,9 @@ def _never_asked(p: Pbft, executed: Messages, client: Int64) -> Bool:
     proposers = p.proposals.first("signer", "digest")
     known: Bool = (client >= 0) & p.records(p.named("pbft.request") & p.kind(Kind.SEND))[client]
     known &= executed.among(proposers, "digest")
+    # Where the client's log may be cut, the primary's has to reach the proposal
+    proposed, whole = p.messages("pbft.pre_prepare"), p.declared_with("start") & p.declared_with("end")
+    known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
     return known & ~executed.among(proposers[~p.hears("pbft.request")[proposers.signer]], "digest")
 
 
