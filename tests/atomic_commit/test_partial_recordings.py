@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 
 import numpy as np
@@ -54,6 +55,15 @@ def test_single_events_left_out_break_what_the_pages_say(protocol: str, seed: in
     for count in (1, 2, len(mine) // 10 + 1):
         rows = np.setdiff1d(np.arange(len(trace)), draw.sample(mine.tolist(), count))
         assert violated(only(trace, rows, indexed), "atomic-commit").keys() <= SINGLE_ROWS
+
+
+def test_the_logs_of_coordinator_and_participant_may_both_end_before_a_vote() -> None:
+    whole = correct_run("two-phase-commit", 9, 5)
+    lost = (whole.process == whole.process_code("n1")) & (whole.seq >= 13)
+    lost |= (whole.process == whole.process_code("n3")) & (whole.seq >= 27)
+    part = only(whole, np.flatnonzero(~lost), indexed=True)
+    assert "atomic-commit.validity" in violated(part, "atomic-commit"), "n1's log is declared whole"
+    assert not violated(replace(part, run=replace(part.run, coverage={}, quiescent=None)), "atomic-commit")
 
 
 @pytest.mark.parametrize(

@@ -36,7 +36,13 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
         late = (members.process == made.process) | would_know(transactions, made, act)
         late &= transactions.covered[members.process]
         recorded = members.among(done, "txn", "process")
-        answers[unseen] = answer(heard, heard | np.where(recorded, late, would_record(transactions, members, act)))
+        # A participant's log may be cut; then only that of who made the decision shows that nothing came from it
+        whole = transactions.declared_with("start") & transactions.declared_with("end")
+        shown = whole[members.process] | members.among(decisions[~repeats(transactions, decisions)], "txn")
+        # Or its own, if that has both its vote and its decision
+        shown |= (members.process == made.process) & members.among(transactions.done[VOTE], "txn", "process")
+        never = shown & would_record(transactions, members, act)
+        answers[unseen] = answer(heard, heard | np.where(recorded, late, never))
     return answers
 
 
