@@ -8,7 +8,7 @@ from pathlib import Path
 from random import Random
 
 from tests.formats.sessions import FILES, Session, Step, write
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats
 
 OPERATIONS, SESSIONS = 1_000_000, 10

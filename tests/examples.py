@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit import pages
+from tracekit.base.words import wrapped
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.report.finding import finding
@@ -25,7 +26,6 @@ from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import wrapped
 
 WIDTH = 100
 KINDS = {kind.label for kind in Kind}

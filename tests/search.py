@@ -1,7 +1,7 @@
 """Random search for what the ordinary tests do not draw: every comparison with an oracle, with new examples each time.
 
     python -m tests.search                                 all comparisons, 1,000 examples each
-    python -m tests.search tests/raft --examples 100000    some of them, for longer
+    python -m tests.search tests/checks/raft --examples 100000    some of them, for longer
 
 Takes pytest's arguments as well. What is found is printed as small as it gets, and becomes a fixed example of its test.
 """

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.recorder import Recorder
@@ -18,15 +18,14 @@ from tracekit.trace.recorder import Recorder
 ROOT = Path(__file__).parents[1]
 
 FLOORS = [
-    {"errors", "immutable", "version", "kernels", "pages", "plugins", "samples", "sets", "threads", "words"},
+    {"errors", "version", "base", "kernels", "pages"},
     {"trace"},
     {"vocabulary"},
-    {"formats", "order", "history"},
+    {"formats", "mappings", "order", "history"},
     {"results", "execution"},
-    {"registry", "protocols", "paths", "reading", "sources"},
-    {"checks", "consistency", "isolation", "monitors"},
-    {"analysis", "api"},
-    {"exports", "queries", "record", "report"},
+    {"registry", "protocols", "rules", "checks", "consistency", "isolation", "monitors", "exports"},
+    {"inputs", "analysis", "api"},
+    {"queries", "record", "report"},
     {"ci", "cli", "testing", "pytest_plugin"},
     {"__main__"},
 ]
@@ -83,14 +82,20 @@ def test_imports_go_one_way(path: Path) -> None:
             continue
         other = name.split(".")[1]
         if room == "kernels":
-            assert other == "kernels", f"{path}:{line}: kernels import nothing of ours"
+            assert other in ("kernels", "base"), f"{path}:{line}: kernels import nothing of ours"
         allowed = FLOOR[other] <= FLOOR[room] or (room, other) in DECLARED_UPWARD
         assert allowed, f"{path}:{line}: {room} (floor {FLOOR[room]}) imports {other} (floor {FLOOR[other]})"
 
 
 def test_reference_implementations_know_only_the_trace() -> None:
     """And its reader: real processes leave logs, which are read and joined as anybody's are."""
-    allowed = ("tracekit.trace", "tracekit.vocabulary", "tracekit.errors", "tracekit.protocols", "tracekit.reading")
+    allowed = (
+        "tracekit.trace",
+        "tracekit.vocabulary",
+        "tracekit.errors",
+        "tracekit.protocols",
+        "tracekit.inputs.reading",
+    )
     for path in (ROOT / "reference_impls").rglob("*.py"):
         if path.name in ("cap.py", "matrix.py", "sweep.py"):  # the scripts that simulate and analyse are users of both
             continue

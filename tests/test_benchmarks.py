@@ -44,7 +44,7 @@ def test_stores_and_clocks_are_right(tmp_path: Path) -> None:
 def test_logs_are_read(tmp_path: Path, name: str) -> None:
     make = recordings.RECORDINGS[name]
     make.func(tmp_path / name, 1000, **{key: value for key, value in make.keywords.items() if key != "n"})  # type: ignore[attr-defined]
-    from tracekit.reading import read_trace
+    from tracekit.inputs.reading import read_trace
 
     trace = read_trace(tmp_path / name, None if name == "shiviz.log" else str((tmp_path / name).with_suffix(".toml")))
     assert len(trace) == 1000 and not trace.set_aside.count

@@ -10,8 +10,8 @@ import pytest
 from tests.corpora import corpus, manifest
 from tracekit.analysis import analyze
 from tracekit.execution import Execution, Options
-from tracekit.formats.logs.mapped import read_mapped
-from tracekit.reading import read_traces
+from tracekit.inputs.reading import read_traces
+from tracekit.mappings.mapped import read_mapped
 from tracekit.results import Result, Verdict
 from tracekit.trace.join import join
 from tracekit.trace.trace import Trace
@@ -26,9 +26,9 @@ MODELS = {
     "priorityqueue": "priority-queue:order=max",
 }
 MAPPINGS = {
-    "raft/etcd-raft-": "tracekit/formats/mappings/etcd-raft.toml",
-    "pysyncobj/": "tracekit/formats/mappings/pysyncobj.toml",
-    "lock/": "tracekit/formats/mappings/lock-server.toml",
+    "raft/etcd-raft-": "tracekit/mappings/library/etcd-raft.toml",
+    "pysyncobj/": "tracekit/mappings/library/pysyncobj.toml",
+    "lock/": "tracekit/mappings/library/lock-server.toml",
 }
 ENTRIES = manifest()
 

@@ -5,7 +5,8 @@ from typing import Any
 
 import pytest
 
-from tracekit import analysis, sets
+from tracekit import analysis
+from tracekit.base import arrays as sets
 from tracekit.registry import check_names, checks
 from tracekit.trace import parquet
 

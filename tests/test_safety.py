@@ -19,8 +19,8 @@ from hypothesis import strategies as st
 
 from benchmarks import recordings
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
-from tracekit.consistency.causal_arbitration import _as_recorded
-from tracekit.consistency.causal_order import chains_of
+from tracekit.consistency.causal.arbitration import _as_recorded
+from tracekit.consistency.causal.order import chains_of
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.registry import exports
 from tracekit.report.html.charts import messages

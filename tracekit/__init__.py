@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from tracekit.errors import CheckFailed, TracekitError
     from tracekit.execution import Execution, Options
     from tracekit.history.intervals import Operation
+    from tracekit.inputs.reading import read_trace, read_traces
     from tracekit.order import cuts, predicates
     from tracekit.queries import sql
-    from tracekit.reading import read_trace, read_traces
     from tracekit.report.notebook import show
     from tracekit.results import CheckResult, Result, Verdict, Violation
     from tracekit.testing import assert_holds, assert_linearizable
@@ -39,8 +39,8 @@ _HOMES = {
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
     "Options": "tracekit.execution",
-    "read_trace": "tracekit.reading",
-    "read_traces": "tracekit.reading",
+    "read_trace": "tracekit.inputs.reading",
+    "read_traces": "tracekit.inputs.reading",
     "sql": "tracekit.queries",
     "show": "tracekit.report.notebook",
     "CheckResult": "tracekit.results",

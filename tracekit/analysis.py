@@ -8,18 +8,19 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
+from tracekit.base.arrays import unique
+from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
+from tracekit.inputs.reading import read_trace
 from tracekit.isolation.levels import on_request
-from tracekit.reading import read_trace
-from tracekit.registry import Check, check_names, checks_about, monitor_checks, select_checks
+from tracekit.registry import check_names, checks_about, monitor_checks, select_checks
 from tracekit.results import CheckResult, Result, TraceSummary, Verdict
-from tracekit.sets import unique
+from tracekit.rules.check import Check
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
-from tracekit.words import count
 
 Progress = Callable[[str, int, int], None]
 

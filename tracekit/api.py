@@ -8,13 +8,13 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, get_args
 
 from tracekit import analysis
+from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution, Options
 from tracekit.history.models.choice import parse_model
 from tracekit.history.models.user import model_of
+from tracekit.inputs.values import Source, trace_of
 from tracekit.results import Result
-from tracekit.sources import Source, trace_of
-from tracekit.words import parse_duration
 
 if TYPE_CHECKING:
     from tracekit.monitors.loading import MonitorSource

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING
 
-from tracekit.plugins import installed, named
+from tracekit.base.plugins import installed, named
 
 if TYPE_CHECKING:
     from tracekit.trace.trace import Trace

@@ -6,103 +6,25 @@ Other packages add checks and formats through entry points (docs/plugins.md).
 from __future__ import annotations
 
 import importlib
-import inspect
 import pkgutil
 import re
-from collections.abc import Callable, Iterable, Mapping, Set
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping, Set
 from fnmatch import fnmatchcase
 from functools import cache, partial
-from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING
 
+from tracekit.base.plugins import installed, named
 from tracekit.errors import TracekitError, nearest
-from tracekit.immutable import immutable_value
-from tracekit.pages import Page, page_names, pages
-from tracekit.plugins import installed, named
+from tracekit.execution import Options
+from tracekit.exports.export import Export
+from tracekit.formats.format import Format
+from tracekit.pages import page_names
+from tracekit.rules.check import REGISTERED, Check, check
 
-if TYPE_CHECKING:
-    from tracekit.execution import Execution, Options
-    from tracekit.order.happens_before import Rows
-    from tracekit.results import CheckResult
-    from tracekit.trace.trace import Trace
-
-    CheckFunction = Callable[[Execution, Options], CheckResult]
-
-
-@dataclass(frozen=True)
-class Check:
-    """A property that can be decided of an execution.
-
-    Attributes
-    ----------
-    name: ``family.property``.
-    run: the function that decides it. What it means stands in ``tracekit/pages/FAMILY.md``.
-    applies: whether any of the property's events occur; where not, the check is not-applicable and does not run.
-    columns: recorded columns without which the check cannot decide; where one is missing, it is unknown and says so.
-    measured: without claims or `--check`, the check is shown but does not decide.
-    declared: makes a measured check required, where the run declared the bound or guarantee that it judges.
-    search: NP-hard; it runs only where it is required, within the budget.
-    asked: for checks of something that the caller says (``--never EXPR``): whether he did; then they are required, and
-        else they do not run.
-    """
-
-    name: str
-    run: CheckFunction
-    applies: Callable[[Execution], bool]
-    columns: tuple[str, ...] = ()
-    measured: bool = False
-    declared: Callable[[Execution], bool] = field(default=lambda execution: False)
-    search: bool = False
-    asked: Callable[[Options], bool] | None = None
-
-    @property
-    def family(self) -> str:
-        """``raft`` of ``raft.log-matching``."""
-        return self.name.partition(".")[0]
-
-    @property
-    def summary(self) -> str:
-        """The rule in one sentence."""
-        return self._page.summary
-
-    @property
-    def page(self) -> Mapping[str, str]:
-        """The parts of the page by heading (`tracekit.pages.HEADINGS`)."""
-        return self._page.parts
-
-    @property
-    def reference(self) -> str:
-        """The paper that the check follows, shortened for a line of output: the first sentence of that part."""
-        text = " ".join(self.page.get("Reference", "").split())
-        return re.split(r"(?<!et al)\. ", text)[0].rstrip(".")
-
-    @property
-    def _page(self) -> Page:
-        return pages(self.family).get(self.name) or Page((inspect.getdoc(self.run) or "").partition("\n")[0], {})
-
-
-_CHECKS: dict[str, Check] = {}
-
-
-def check(
-    name: str,
-    *,
-    applies: Callable[[Execution], bool],
-    columns: tuple[str, ...] = (),
-    measured: bool = False,
-    declared: Callable[[Execution], bool] = lambda execution: False,
-    search: bool = False,
-    asked: Callable[[Options], bool] | None = None,
-) -> Callable[[CheckFunction], CheckFunction]:
-    """Registers a function as a check; see `Check` for the parameters."""
-
-    def register(function: CheckFunction) -> CheckFunction:
-        _CHECKS[name] = Check(name, function, applies, columns, measured, declared, search, asked)
-        return function
-
-    return register
+__all__ = [
+    "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
+    "monitor_checks", "select_checks",
+]  # fmt: skip
 
 
 def checks() -> Mapping[str, Check]:
@@ -124,7 +46,7 @@ def check_names() -> list[str]:
 
 def find_check(name: str) -> Check | None:
     """The check of that name, if there is one. One that has run costs no further import."""
-    return _CHECKS.get(name) or checks().get(name)
+    return REGISTERED.get(name) or checks().get(name)
 
 
 @cache
@@ -132,7 +54,7 @@ def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
     for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.levels"):
         _import_all(name, skipped)
     # Whatever was imported before: an analysis does not depend on earlier ones.
-    own = {name: c for name, c in _CHECKS.items() if not f"{c.run.__module__}.".startswith(skipped)}
+    own = {name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)}
     return dict(sorted((own | _plugged_checks()).items()))
 
 
@@ -180,61 +102,14 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     return found
 
 
-@dataclass(frozen=True)
-class Format:
-    """A way in which executions are written down; its module has it as ``FORMAT``, or several as ``FORMATS``.
-
-    Attributes
-    ----------
-    name: as in ``--from``.
-    can_read: from a path and the file's first 64 KiB (of its decompressed contents where it is gzip).
-    read: every execution in the file, in its order. Raises TracekitError TK2xx for a file that is not of the format;
-        single bad rows are set aside.
-    example: a line or two as they stand in such a file.
-    can_read_folder: whether `read` takes this folder as a whole.
-    refines: a more general format that recognises such files too, and gives way.
-    fallback: it is recognised only where no other format is.
-    """
-
-    name: str
-    summary: str
-    can_read: Callable[[Path, bytes], bool]
-    read: Callable[[Path], list[Trace]]
-    example: str = ""
-    can_read_folder: Callable[[Path], bool] = lambda folder: False
-    refines: str = ""
-    fallback: bool = False
-
-
 @cache
 def formats() -> Mapping[str, Format]:
     """Every foreign format by name, in order of name."""
-    modules = _import_all("tracekit.formats")
+    modules = [*_import_all("tracekit.formats"), *_import_all("tracekit.mappings.shipped")]
     found: list[Format] = [module.FORMAT for module in modules if hasattr(module, "FORMAT")]
     found += [format for module in modules for format in getattr(module, "FORMATS", ())]
     found += installed("tracekit.formats", partial(named, kind=Format), {"parquet", *(f.name for f in found)}).values()
     return {f.name: f for f in sorted(found, key=lambda f: f.name)}
-
-
-@immutable_value
-class Export:
-    """A way in which a trace can be written; its module in ``exports`` has it as ``EXPORT``.
-
-    Attributes
-    ----------
-    name: as in ``--to``; where a format of the same name is read, it reads what was written.
-    endings: of file names that mean it: ``.csv``.
-    write: writes the trace to the path, and returns what it could not write, a phrase each. Raises TracekitError TK1xx.
-    window: of a diagram: as `write`, but only the events at the given rows.
-    next_step: what to do with the file, whose name goes into the braces.
-    """
-
-    name: str
-    summary: str
-    endings: tuple[str, ...]
-    write: Callable[[Trace, Path], tuple[str, ...]]
-    window: Callable[[Trace, Path, Rows], tuple[str, ...]] | None = None
-    next_step: str = "tracekit analyze {}"
 
 
 @cache

@@ -11,8 +11,9 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
+from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import code_of
 from tracekit.errors import CheckFailed, TracekitError, nearest
-from tracekit.immutable import immutable_value
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -215,6 +216,7 @@ class CheckResult:
             "method": self.method,
             "seconds": round(self.seconds, 6),
             "reasons": list(self.reasons),
+            "reason_codes": _codes(self.reasons),
             "tried": list(self.tried),
             "suspected": [_violation(v) for v in self.suspected],
             "certificate": self.certificate,
@@ -223,6 +225,10 @@ class CheckResult:
             "violations_total": self.violations_total or len(self.violations),
             "violations": [_violation(v) for v in self.violations],
         }
+
+
+def _codes(statements: tuple[str, ...]) -> list[str]:
+    return [str(code_of(statement)) for statement in statements]
 
 
 def _violation(violation: Violation) -> dict[str, Any]:
@@ -382,8 +388,10 @@ class Result:
             "seconds": round(self.seconds, 6),
             "trace": self.trace.to_json(),
             "rests_on": list(self.rests_on),
+            "rests_on_codes": _codes(self.rests_on),
             "not_checked": list(self.not_checked),
             "broken_assumptions": list(self.broken_assumptions),
+            "broken_assumption_codes": _codes(self.broken_assumptions),
             "again": self.again,
             "ladder": self.ladder,
             "checks": [c.to_json() for c in self.checks],

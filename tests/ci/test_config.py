@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.ci.conftest import BAD, GOOD, SAFETY, analyze, leader, log, write
-from tracekit.ci.config import find_config
-from tracekit.paths import matches
+from tracekit.inputs.config import find_config
+from tracekit.inputs.paths import matches
 
 
 def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(monkeypatch: pytest.MonkeyPatch) -> None:

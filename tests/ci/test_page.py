@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 
 from tests.ci.conftest import ROOT, analyze, write
-from tracekit.ci.config import KEYS, find_config
+from tracekit.inputs.config import KEYS, find_config
 
 PAGE = (ROOT / "docs/ci.md").read_text()
 BLOCKS = dict(re.findall(r"```(\w+)\n(.*?)```", PAGE, re.DOTALL))

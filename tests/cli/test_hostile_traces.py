@@ -13,7 +13,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tracekit.errors import TracekitError
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.trace.assemble import UNKNOWN_KIND
 
 MOST = 2**63 - 1

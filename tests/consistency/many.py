@@ -17,7 +17,7 @@ from typing import Any
 from tests.consistency.histories import empty, object_history, trace_of
 from tests.oracle.linearizability import Op, explains, explains_object, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS
-from tracekit.consistency.linearizable import linearizable as check
+from tracekit.consistency.linearizability.check import linearizable as check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict
 

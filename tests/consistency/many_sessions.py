@@ -23,7 +23,7 @@ from tests.oracle.certificates import refuted
 from tests.oracle.eventual import converged, states_converge
 from tests.oracle.sessions import MR, MW, RYW, WFR, satisfiable
 from tests.oracle.staleness import Timed, behind, least_k
-from tracekit.consistency.staleness import bounded_staleness
+from tracekit.consistency.staleness.check import bounded_staleness
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
 from tracekit.results import Verdict

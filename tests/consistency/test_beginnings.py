@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from tests.consistency.histories import object_history, trace_of
+from tests.consistency.linearizability.test_linearizable import judge, relevant
 from tests.consistency.programs import program
 from tests.consistency.programs import trace_of as trace_of_program
-from tests.consistency.test_linearizable import judge, relevant
 from tests.oracle.causal import Op as Step
 from tests.oracle.causal import is_cc
 from tests.oracle.linearizability import Op, linearizable, linearizable_object

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.consistency.causal.test_causal import judge
 from tests.consistency.many_sessions import ORACLES, draw
 from tests.consistency.programs import Call, program, trace_of, trace_of_calls
-from tests.consistency.test_causal import judge
 from tests.oracle.certificates import refuted
 from tests.strategies import examples
 from tracekit.execution import Execution

@@ -14,7 +14,7 @@ from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
 from tracekit.analysis import analyze
 from tracekit.formats.ccf_raft_trace import FORMAT
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.results import Result
 from tracekit.trace.join import join
 

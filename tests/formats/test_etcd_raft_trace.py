@@ -9,9 +9,9 @@ import orjson
 import pytest
 from hypothesis import given
 
+from tests.checks.raft.test_oracle import results
 from tests.corpora import corpus
 from tests.formats.fuzz import damaged, survives
-from tests.raft.test_oracle import results
 from tests.strategies import examples
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution

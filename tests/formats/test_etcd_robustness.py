@@ -14,7 +14,7 @@ from tests.strategies import examples
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.etcd.robustness import FORMAT
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 
 Call = tuple[dict[str, Any], dict[str, Any]]
 LONG, ITS_HASH = "The quick brown fox jumps over the lazy dog", 0x048FFF90

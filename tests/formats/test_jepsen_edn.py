@@ -16,8 +16,8 @@ from tests.formats.fuzz import damaged, survives
 from tracekit.errors import TracekitError
 from tracekit.formats.jepsen import scan as jepsen_scan
 from tracekit.formats.jepsen.history import FORMAT
+from tracekit.inputs.reading import read_traces
 from tracekit.kernels.engine import kernels
-from tracekit.reading import read_traces
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

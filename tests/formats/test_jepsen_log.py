@@ -12,7 +12,7 @@ from tests.corpora import corpus
 from tests.formats.fuzz import damaged, survives
 from tracekit.errors import TracekitError
 from tracekit.formats.jepsen.log import FORMAT
-from tracekit.reading import read_traces
+from tracekit.inputs.reading import read_traces
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -15,8 +15,8 @@ from tests.formats.fuzz import damaged, mistyped, survives
 from tests.strategies import examples
 from tracekit.execution import Execution
 from tracekit.formats.tracing.perfetto import FORMAT
+from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels
-from tracekit.reading import read_trace
 from tracekit.trace.trace import Trace
 
 

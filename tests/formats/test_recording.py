@@ -15,7 +15,7 @@ import tracekit
 from tests.formats.fuzz import damaged, survives
 from tracekit.errors import TracekitError
 from tracekit.formats.native import recording, recording_csv
-from tracekit.reading import read_traces
+from tracekit.inputs.reading import read_traces
 from tracekit.trace.join import join
 from tracekit.trace.trace import TORN, Trace
 

@@ -17,7 +17,7 @@ from tests.formats.fuzz import damaged, survives
 from tests.formats.sessions import FILES, Session, cobra_log, dbcop_bincode, dbcop_json, write
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -22,7 +22,7 @@ from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
 from tracekit.formats.tracing import otlp_protobuf
 from tracekit.formats.tracing.span_files import merge_traced
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.record.otlp import JSON, PROTOBUF, parse_request
 from tracekit.registry import exports, formats
 from tracekit.results import Verdict

@@ -12,7 +12,7 @@ from tests.strategies import examples
 from tracekit.execution import Execution
 from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.formats.tracing.traceparent import FORMAT
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 
 NONE, ONE, TWO = (f"00-{1:032x}-{span:016x}-01" for span in range(3))
 EARLY, LATE = "2026-03-01T10:00:00Z", "2026-03-01T10:00:01Z"

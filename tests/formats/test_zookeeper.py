@@ -20,8 +20,8 @@ from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.zookeeper import server_log as zookeeper_log
 from tracekit.formats.zookeeper import txnlog as zookeeper_txnlog
+from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels
-from tracekit.reading import read_trace
 from tracekit.trace.join import join, runs_of
 
 ENSEMBLE = Path(__file__).parents[2] / "docs/examples/zookeeper"

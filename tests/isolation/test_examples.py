@@ -12,8 +12,8 @@ import pytest
 from benchmarks.transactions import Workload
 from tests.examples import recording
 from tracekit import Recorder, analyze
+from tracekit.inputs.reading import read_trace
 from tracekit.isolation.levels import LEVELS
-from tracekit.reading import read_trace
 from tracekit.report.finding import finding
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict

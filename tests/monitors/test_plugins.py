@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.monitors.runs import DOCS, command, run_page
+from tracekit.base.plugins import installed
 from tracekit.history.models.choice import models
-from tracekit.plugins import installed
 from tracekit.protocols import protocols
 from tracekit.registry import Check, Format, _checks_outside, _plugged_checks, formats
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.record.support import ROOT, events, processes_in, require, tracekit
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")

@@ -14,7 +14,7 @@ import pytest
 
 from tests.record.support import ROOT, events, processes_in, require, tracekit
 from tracekit.analysis import analyze
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.record.clients import without_passwords
 from tracekit.record.cluster import PATIENCE
 from tracekit.record.databases.levels import claims

@@ -20,7 +20,7 @@ from tests.formats.spans import events, otlp, span, trace_of
 from tracekit.analysis import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.record import otlp as receiving
 from tracekit.record.otlp import JSON, PROTOBUF, Receiver
 from tracekit.results import Verdict

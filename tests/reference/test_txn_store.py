@@ -20,8 +20,8 @@ from reference_impls.runtime.process import Stable
 from reference_impls.runtime.reference import declared, plan_of, simulate
 from tracekit.analysis import analyze
 from tracekit.cli.main import main
+from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation
-from tracekit.reading import read_trace
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind
 

@@ -12,10 +12,10 @@ import tracekit
 from tests.examples import recording
 from tests.report.browser import Tab
 from tests.report.test_data import SCHEMA
+from tracekit.base.words import with_subjects
 from tracekit.report.html import render_report
 from tracekit.report.html.data import Report
 from tracekit.results import CheckResult, Result
-from tracekit.words import with_subjects
 
 
 def two_leaders(terms: int) -> Result:

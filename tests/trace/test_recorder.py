@@ -23,7 +23,7 @@ from hypothesis import strategies as st
 import tracekit
 from tests.trace.recorded import joined
 from tracekit.errors import TracekitError
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.results import Result, Verdict
 from tracekit.trace.context import HEADER
 from tracekit.trace.recorder import Recorder

@@ -28,7 +28,7 @@ IMPORTED_FOR = {
     "checks.watch": ("watch",),
     "checks.zab": ("zab",),
     "consistency": (*CALLS, "f", "model", "replica"),
-    "consistency.strong_eventual": ("replica",),
+    "consistency.convergence.strong_eventual": ("replica",),
 }
 """Modules whose checks cannot apply to a run without one of these `Execution.topics`, and are not imported then.
 

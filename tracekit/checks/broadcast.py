@@ -12,19 +12,19 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.past import Past
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.rules import Finding, every, one, rule, together
-from tracekit.checks.silence import ANYBODY, Silence
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.results import Violation
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES
+from tracekit.rules.facts import Facts
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.gaps import ANYBODY, Silence
+from tracekit.rules.past import Past
+from tracekit.rules.rule import Finding, every, one, rule, together
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 
 @immutable

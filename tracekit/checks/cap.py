@@ -12,18 +12,17 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.rules import Finding, rule
-from tracekit.checks.timeline import Timeline
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count, listed
 from tracekit.consistency.session_history import applies as reads_and_writes
-from tracekit.consistency.staleness_measure import staleness_of
+from tracekit.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by
+from tracekit.rules.facts import Facts
+from tracekit.rules.rule import Finding, rule
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 PARTITIONS = ("fault.partition", "fault.one-way-partition", "fault.flapping-partition", "start-partition")
 HEALED = ("fault.heal", "stop-partition")

@@ -11,20 +11,19 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.rows import Codes, Rows
-from tracekit.checks.rules import Finding, never, rule, together
-from tracekit.checks.silence import Silence
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count, duration, listed
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Origin
 from tracekit.results import Violation
-from tracekit.sets import factorize, isin, order_by, unique
+from tracekit.rules.facts import Facts
+from tracekit.rules.gaps import Silence
+from tracekit.rules.rows import Codes, Rows
+from tracekit.rules.rule import Finding, never, rule, together
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
-from tracekit.words import count, duration, listed
 
 Fact = Callable[[int, int], Any]
 """A number or a name, by the rows of a message's receive and of its send."""

@@ -7,17 +7,16 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.rows import Rows
-from tracekit.checks.rules import SHOWN, Finding, never, rule
+from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.words import clock_reading, count, duration
 from tracekit.execution import Execution
 from tracekit.order.clocks import Pair, Readings
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by
+from tracekit.rules.facts import Facts
+from tracekit.rules.rows import Rows
+from tracekit.rules.rule import SHOWN, Finding, never, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import clock_reading, count, duration
 
 FITTED = 5000
 """For so many pairs of clocks a line is sought, at most; 100 processes have as many."""

@@ -8,12 +8,12 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64
+from tracekit.base.words import count, duration, listed
 from tracekit.checks.raft.state import Raft
-from tracekit.checks.rules import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.words import count, duration, listed
+from tracekit.rules.rule import Finding, rule
 
 LISTED = 3
 UNUSUAL = 10

@@ -8,17 +8,17 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64, answer
-from tracekit.checks.facts import Facts, differing
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.rules import Finding, every, one, rule
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import both, count, listed
 from tracekit.results import Violation
-from tracekit.sets import unique
+from tracekit.rules.answers import answer
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.rule import Finding, every, one, rule
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import both, count, listed
 
 EVENTS = 2000
 """Events that a picture takes into account."""

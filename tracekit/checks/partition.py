@@ -13,18 +13,18 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, Bool, Int64, answer
-from tracekit.checks.facts import Facts, differing, spans
-from tracekit.checks.real_time import RealTime
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.rules import Finding, every, one, rule
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by
+from tracekit.rules.answers import MAYBE, NO, answer
+from tracekit.rules.facts import Facts, differing, spans
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.real_time import RealTime
+from tracekit.rules.rule import Finding, every, one, rule
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 HANDED_OVER = "nobody got it, but the consumer that took the partition over may have begun behind it on purpose"
 UNASSIGNED = "the consumer may have begun anew: record partition.assign where it is assigned the partition or seeks"

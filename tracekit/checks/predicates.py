@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from tracekit.checks.recorded import may_miss_events
+from tracekit.base.words import listed
 from tracekit.execution import Execution, Options
 from tracekit.order.cuts import unjoined
 from tracekit.order.expressions import fields_of, parse
 from tracekit.order.predicates import Detection, definitely, possibly
-from tracekit.registry import check
 from tracekit.results import CheckResult, Violation
-from tracekit.words import listed
+from tracekit.rules.check import check
+from tracekit.rules.gaps import may_miss_events
 
 SHOWN = 20
 """Processes that a witness shows."""
@@ -43,7 +43,7 @@ def inevitable(execution: Execution, options: Options) -> CheckResult:
 def _set_aside(execution: Execution, text: str) -> str:
     """Why rows or fields that could not be read may change any answer."""
     order = {"message", "vclock", "peer", "time_ns"}
-    return execution.trace.set_aside.spoiling(lambda name: name in text or name in order)
+    return execution.trace.set_aside.describe_relevant(lambda name: name in text or name in order)
 
 
 def _missing_message(execution: Execution, found: Detection) -> str:

@@ -13,18 +13,18 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64, answer
-from tracekit.checks.facts import Facts, differing
-from tracekit.checks.recorded import not_recorded, recorded
-from tracekit.checks.rules import Finding, every, one, rule
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import both, count
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import answer
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.fields import not_recorded, recorded
+from tracekit.rules.rule import Finding, every, one, rule
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import both, count
 
 FIELDS = ("smr.machine", "smr.index", "smr.command", "smr.request", "smr.executed", "smr.state")
 

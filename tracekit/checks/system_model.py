@@ -10,13 +10,13 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.rules import Finding, rule
-from tracekit.checks.timeline import Timeline
+from tracekit.base.arrays import unique
+from tracekit.base.words import count, listed
 from tracekit.checks.timing import Delays, fit
 from tracekit.execution import Execution
-from tracekit.sets import unique
+from tracekit.rules.rule import Finding, rule
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.words import count, listed
 
 NETWORKS = {"sync": "synchronous", "partial-sync": "partially synchronous", "async": "asynchronous"}
 FITTING = {"synchrony": "synchronous", "partial synchrony": "partially synchronous"}

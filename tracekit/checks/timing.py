@@ -11,17 +11,16 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import clock_reading, count, duration
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
-from tracekit.checks.rows import Codes
-from tracekit.checks.rules import Finding, rule, together
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.order.skew import UNDECLARED, Skew
-from tracekit.sets import isin, order_by
+from tracekit.rules.rows import Codes
+from tracekit.rules.rule import Finding, rule, together
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
-from tracekit.words import clock_reading, count, duration
 
 NEVER = -(2**62)
 """Reading of a process without any."""

@@ -12,16 +12,15 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts, Groups
-from tracekit.checks.rules import Finding, one, rule
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by
+from tracekit.rules.facts import Facts, Groups
+from tracekit.rules.rule import Finding, one, rule
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 WRITES = ("write", "put", "append", "cas")
 NEEDS = ("watch.key", "watch.revision")

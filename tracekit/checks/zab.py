@@ -12,15 +12,14 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
-from tracekit.checks.facts import Facts, differing
-from tracekit.checks.rules import Finding, never, one, rule
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.base.words import both, listed
 from tracekit.results import Violation
-from tracekit.sets import isin
-from tracekit.words import both, listed
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.rule import Finding, never, one, rule
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 
 
 @immutable

@@ -9,13 +9,13 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import as_json, count
 from tracekit.ci.outcome import CheckedRun
 from tracekit.errors import TracekitError
-from tracekit.immutable import immutable_value
-from tracekit.paths import matches, relative
+from tracekit.inputs.paths import matches, relative
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.output import write_whole
-from tracekit.words import as_json, count
 
 SCHEMA = "tracekit.baseline/1"
 

@@ -6,9 +6,9 @@ import html
 import re
 from pathlib import Path
 
+from tracekit.base.words import clean, count
 from tracekit.ci.log import defuse
 from tracekit.ci.outcome import Case, Outcome, Status, shorten, within
-from tracekit.words import clean, count
 
 ANNOTATIONS, MESSAGE_BYTES, SUMMARY_BYTES = 10, 4_000, 1 << 20
 """GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1 MiB."""

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from tracekit.base.words import as_json, clean
 from tracekit.ci.outcome import Outcome, Status
-from tracekit.words import as_json, clean
 
 SEVERITIES = {
     Status.UNREADABLE: "blocker",

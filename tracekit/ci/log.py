@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 import shlex
 
+from tracekit.base.words import clean, count, wrapped
 from tracekit.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
 from tracekit.report.terminal import LABEL, causes_first, render
-from tracekit.words import clean, count, wrapped
 
 FEW_RUNS = 3
 """Among more runs than these, one that holds gets a single line."""

@@ -12,13 +12,13 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
-from tracekit.immutable import immutable_value
-from tracekit.paths import relative
+from tracekit.inputs.paths import relative
 from tracekit.report.finding import sentences
 from tracekit.report.terminal import causes_first, explain
 from tracekit.results import CheckResult, Result, Verdict
-from tracekit.words import clean, count
 
 
 class Status(StrEnum):

@@ -5,9 +5,9 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Mapping
 
+from tracekit.base.words import as_json
 from tracekit.ci import github, gitlab, junit, sarif
 from tracekit.ci.outcome import Outcome
-from tracekit.words import as_json
 
 
 def json_lines(outcome: Outcome) -> str:

@@ -7,10 +7,10 @@ import os
 from typing import Any
 from urllib.parse import quote
 
+from tracekit.base.words import count
 from tracekit.ci.outcome import Case, Outcome, Place, Status, shorten, within
 from tracekit.registry import checks
 from tracekit.version import TOOL
-from tracekit.words import count
 
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 LEVELS = {Status.UNREADABLE: "error", Status.VIOLATED: "error", Status.UNKNOWN: "warning", Status.ACCEPTED: "note"}

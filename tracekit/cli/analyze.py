@@ -14,17 +14,17 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
+from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.text import Seconds, colour_option, progress, spare_pandas, status, style, width, writable
 from tracekit.errors import TracekitError
-from tracekit.words import clean, count
 
 if TYPE_CHECKING:
     from tracekit.ci.baseline import Baseline
-    from tracekit.ci.config import Config
-    from tracekit.ci.inputs import Inputs
     from tracekit.ci.outcome import Outcome
     from tracekit.execution import Execution
+    from tracekit.inputs.config import Config
+    from tracekit.inputs.runs import Inputs
     from tracekit.results import Result
     from tracekit.trace.trace import Trace
 
@@ -162,9 +162,9 @@ def command(
     for standard input. Which checks are required: those that --check names; else those that the trace claims; else the
     defaults. The others are measured and shown.
     """  # fmt: skip
-    from tracekit.ci.inputs import Inputs
     from tracekit.ci.log import describe_run, summarize
     from tracekit.ci.outcome import CheckedRun, Outcome
+    from tracekit.inputs.runs import Inputs
 
     shown, files = _destinations(outputs)
     config = _config(config_file, no_config, settings)
@@ -248,8 +248,8 @@ def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
 
 
 def _config(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
-    from tracekit.ci.config import Config, find_config, read_config
-    from tracekit.ci.settings import Settings
+    from tracekit.inputs.config import Config, find_config, read_config
+    from tracekit.inputs.settings import Settings
 
     source = click.get_current_context().get_parameter_source
     given = {name: value for name, value in settings.items() if source(name) is not ParameterSource.DEFAULT}
@@ -288,7 +288,7 @@ def _protect(inputs: Inputs, baseline: Baseline | None, report: str | None, file
 
 
 def _read(path: str, format_names: Sequence[str]) -> list[Trace]:
-    from tracekit.reading import read_traces
+    from tracekit.inputs.reading import read_traces
 
     with progress(f"reading {Path(path).name}") as advance:
         return read_traces(path, format_names, advance)

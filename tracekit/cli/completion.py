@@ -30,7 +30,7 @@ def checks() -> Iterable[str]:
 def formats() -> Iterable[str]:
     """The names of all formats that are read."""
     from tracekit import registry
-    from tracekit.reading import NATIVE
+    from tracekit.inputs.reading import NATIVE
 
     return [NATIVE, *registry.formats()]
 
@@ -58,9 +58,9 @@ def consistency() -> Iterable[str]:
 
 def pages() -> Iterable[str]:
     """Whatever ``tracekit explain`` knows."""
+    from tracekit.inputs.samples import tour
     from tracekit.pages import pages
     from tracekit.protocols import protocols
-    from tracekit.samples import tour
 
     named = [*checks(), *protocols(), *formats(), *models(), "mapping", "monitor", *tour()]
     return [*named, *pages("anomalies"), *pages("errors")]

@@ -12,8 +12,8 @@ from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 
 if TYPE_CHECKING:
-    from tracekit.order.happens_before import Rows
-    from tracekit.registry import Export
+    from tracekit.base.arrays import Rows
+    from tracekit.exports.export import Export
     from tracekit.trace.trace import Trace
 
 
@@ -62,14 +62,14 @@ def command(
     around: str | None,
 ) -> None:
     """Convert logs into another format. Several inputs are joined as the logs of one run."""
+    from tracekit.base.words import clean, count
     from tracekit.formats.tracing.span_files import merge_traced
-    from tracekit.reading import read_span_files
+    from tracekit.inputs.reading import read_span_files
     from tracekit.trace.join import join
     from tracekit.trace.output import same_file
-    from tracekit.words import clean, count
 
     if infer:
-        from tracekit.formats.drafts.infer import draft
+        from tracekit.mappings.drafts.infer import draft
 
         click.echo(draft([Path(source) for source in sources]).text, nl=False)
         click.echo("note: this mapping is a guess. Read it before you rely on a verdict.", err=True)

@@ -57,7 +57,7 @@ def command(one: str, other: str, report: str | None) -> int:
 
 
 def _text(divergence: Divergence) -> str:
-    from tracekit.words import clean, count, wrapped
+    from tracekit.base.words import clean, count, wrapped
 
     lines = wrapped(clean(divergence.headline), width())
     if divergence.first is None:

@@ -33,10 +33,10 @@ def command(name: str) -> None:
     by runs that keep its rules and runs that break them.
     """
     from tracekit.history.models.choice import models
+    from tracekit.inputs.samples import tour
     from tracekit.pages import pages
     from tracekit.protocols import protocols
     from tracekit.registry import checks, formats
-    from tracekit.samples import tour
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():

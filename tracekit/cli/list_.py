@@ -21,7 +21,7 @@ Examples:
 @click.option("--format", "output", type=click.Choice(["text", "json"]), default="text", show_default=True)
 def command(what: str, output: str) -> None:
     """List checks, formats, protocols, models and sample traces."""
-    from tracekit.words import as_json
+    from tracekit.base.words import as_json
 
     entries = _LISTS[what]()
     if output == "json":
@@ -82,7 +82,7 @@ def _models() -> list[dict[str, Any]]:
 
 
 def _samples() -> list[dict[str, Any]]:
-    from tracekit.samples import samples
+    from tracekit.inputs.samples import samples
 
     return samples()
 

@@ -17,7 +17,7 @@ import tracekit.cli
 from tracekit.errors import TracekitError, nearest
 from tracekit.version import TOOL
 
-USAGE, INTERNAL, UNHEARD = 2, 101, 141
+USAGE, INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
 HELPERS = {"completion", "main", "text"}
 
 
@@ -66,7 +66,7 @@ class Commands(click.Group):
             return super().invoke(ctx)
         except BrokenPipeError:
             _drop_output()
-            return UNHEARD
+            return EXIT_BROKEN_PIPE
 
 
 ORDER = ["simulate", "record", "convert", "analyze", "verify", "show", "diff", "shrink", "sql", "list", "explain"]
@@ -125,7 +125,7 @@ def _drop_output() -> None:
 
 
 def _fail(text: str, code: int) -> None:
-    from tracekit.words import clean
+    from tracekit.base.words import clean
 
     with suppress(OSError):  # or the exit code would be 1, which says that a check is violated
         click.echo(clean(text, lines=True), err=True)

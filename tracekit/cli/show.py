@@ -87,8 +87,8 @@ def command(
 
 def _whole(execution: Execution, path: str) -> str:
     from tracekit.analysis import title
+    from tracekit.base.words import clean, count
     from tracekit.report.overview import overview
-    from tracekit.words import clean, count
 
     trace = execution.trace
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
@@ -106,8 +106,8 @@ def _whole(execution: Execution, path: str) -> str:
 
 
 def _around(execution: Execution, event: str) -> str:
+    from tracekit.base.words import clean, count, wrapped
     from tracekit.report.lanes import lanes, neighbourhood
-    from tracekit.words import clean, count, wrapped
 
     trace, order = execution.trace, execution.happens_before
     row = row_of(execution, event)
@@ -128,9 +128,9 @@ def _around(execution: Execution, event: str) -> str:
 
 
 def _chosen(execution: Execution, expression: str) -> str:
+    from tracekit.base.words import clean, count, listed
     from tracekit.order.selection import events_where
     from tracekit.report.listing import listing
-    from tracekit.words import clean, count, listed
 
     trace = execution.trace
     rows, unseen = events_where(trace, expression)
@@ -142,10 +142,10 @@ def _chosen(execution: Execution, expression: str) -> str:
 
 
 def _state(execution: Execution, expression: str, found: Detection) -> str:
+    from tracekit.base.words import clean, count
     from tracekit.order.cuts import unjoined
     from tracekit.order.expressions import fields_of, parse
     from tracekit.trace.schema import NEMESIS
-    from tracekit.words import clean, count
 
     lines = [clean(expression), ""]
     if found.answer is None:

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any, cast
 
 import click
 
+from tracekit.base.words import clean, clean_json, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.text import spare_pandas
 from tracekit.errors import TracekitError
-from tracekit.words import clean, clean_json, count
 
 if TYPE_CHECKING:
     from duckdb import DuckDBPyRelation

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError
-from tracekit.words import parse_duration
 
 if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
@@ -148,7 +148,7 @@ def spare_pandas() -> None:
 
 def read_one(source: str, format_names: Sequence[str]) -> Trace:
     """The one execution of a file, with progress. Raises TracekitError TK206 where it holds several."""
-    from tracekit.reading import read_traces
+    from tracekit.inputs.reading import read_traces
 
     spare_pandas()
     with progress(f"reading {source}") as advance:

@@ -10,17 +10,13 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import listed
 from tracekit.consistency.history import History
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
 from tracekit.history.operations import NEVER, Outcome
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by, unique
-from tracekit.words import listed
-
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 
 @immutable

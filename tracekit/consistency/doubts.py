@@ -15,21 +15,21 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.checks.recorded import cut_off, gaps_in_seq
+from tracekit.base.arrays import difference, isin, unique
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import listed
 from tracekit.consistency.history import history_of, transactional
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
-from tracekit.immutable import immutable_value
-from tracekit.registry import check
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.sets import difference, isin, unique
+from tracekit.rules.check import check
+from tracekit.rules.gaps import cut_off, gaps_in_seq
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
-from tracekit.words import listed
 
 if TYPE_CHECKING:
-    from tracekit.registry import CheckFunction
+    from tracekit.rules.check import CheckFunction
 
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
 """Fields that no history is built from; a dot in a name marks a domain's own field, which is none either."""
@@ -68,7 +68,7 @@ def doubts_of(execution: Execution) -> Doubts:
         {name: int(moment[trace.process == code].max()) for name, code in clients.items()} if trace.run.coverage else {}
     )
     missing: list[tuple[str, int]] = []
-    spoiled = trace.set_aside.spoiling(lambda name: name not in HARMLESS_FIELDS and "." not in name)
+    spoiled = trace.set_aside.describe_relevant(lambda name: name not in HARMLESS_FIELDS and "." not in name)
     if spoiled:
         missing.append((spoiled, ALWAYS))
     late, early = ([name for name, c in trace.run.coverage.items() if name in clients and not c.get(end, True)]

@@ -13,6 +13,8 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.base.arrays import isin, order_by, unique
+from tracekit.base.words import count, listed
 from tracekit.consistency.cells import Cells, alone, cells_of
 from tracekit.consistency.doubts import client_check
 from tracekit.consistency.findings import Broken, broken_by
@@ -21,9 +23,7 @@ from tracekit.execution import Budget, Execution, Options
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, UNANSWERED
 from tracekit.results import CheckResult
-from tracekit.sets import isin, order_by, unique
 from tracekit.trace.columns import Column
-from tracekit.words import count, listed
 
 FINAL = "final?"
 """The field of reads that were made when everything should have arrived."""

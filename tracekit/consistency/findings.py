@@ -9,17 +9,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import field, replace
 from typing import Any
 
-import numpy as np
-from numpy.typing import NDArray
-
-from tracekit.consistency.cells import Bool, Cells
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable
+from tracekit.consistency.cells import Cells
 from tracekit.consistency.history import BEFORE
 from tracekit.execution import Budget
 from tracekit.history.operations import NEVER
-from tracekit.immutable import immutable
 from tracekit.results import Violation
-
-Int64 = NDArray[np.int64]
 
 CERTIFIED = 1000
 """Orders of up to so many operations are kept, and written out as certificates."""

@@ -14,7 +14,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.checks import witness
+from tracekit.base.immutable import immutable
+from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
@@ -23,10 +24,9 @@ from tracekit.history.models.choice import recorded_functions
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import NEVER, Operations, Outcome
 from tracekit.history.sessions import READS
-from tracekit.immutable import immutable
 from tracekit.results import Violation
+from tracekit.rules import witness
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.words import listed
 
 Operation = int | np.integer[Any]
 

@@ -12,11 +12,11 @@ from functools import cache
 
 import numpy as np
 
+from tracekit.base.arrays import order_by
+from tracekit.base.words import count
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
-from tracekit.sets import order_by
-from tracekit.words import count
 
 IMPLIES: Mapping[str, tuple[str, ...]] = {
     # The linearization respects the order of each client, since that is part of real time.

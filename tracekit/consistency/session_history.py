@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.consistency.cells import Cells, began_with, cells_of, first_changes, first_values
 from tracekit.consistency.doubts import client_check, doubts_of
-from tracekit.consistency.findings import Int64
 from tracekit.consistency.history import History, Tie, history_of
-from tracekit.consistency.readings import ONLY_READS
+from tracekit.consistency.linearizability.readings import ONLY_READS
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, choose
 from tracekit.history.operations import Outcome
@@ -26,14 +28,11 @@ from tracekit.history.sessions import (
     Sessions,
     sessions_of,
 )
-from tracekit.immutable import immutable
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.sets import factorize, isin, order_by, unique
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 if TYPE_CHECKING:
-    from tracekit.registry import CheckFunction
+    from tracekit.rules.check import CheckFunction
 
 LISTED = 20
 """How many violations are put into words."""

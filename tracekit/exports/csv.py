@@ -10,8 +10,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.csv
 
+from tracekit.exports.export import Export
 from tracekit.exports.text import Texts, batches, json_texts, quoted, wrapped
-from tracekit.registry import Export
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.parquet import to_table

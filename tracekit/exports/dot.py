@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from tracekit.base.words import clean, shorten, wrapped
 from tracekit.exports.graphml import graph_of
 from tracekit.exports.window import DECLARATIONS, Window, diagram
-from tracekit.formats.text import shorten
 from tracekit.trace.output import write_whole
-from tracekit.words import clean, wrapped
 
 MOST = 10_000
 """Events: Graphviz takes very long to lay out more."""

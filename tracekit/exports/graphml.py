@@ -6,10 +6,10 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from tracekit.base.words import clean
 from tracekit.exports.window import DECLARATIONS, Window, diagram
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind
-from tracekit.words import clean
 
 if TYPE_CHECKING:
     import networkx as nx

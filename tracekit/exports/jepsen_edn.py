@@ -16,18 +16,18 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
+from tracekit.exports.export import Export
 from tracekit.exports.text import as_json, batches, concatenated, write_lines
 from tracekit.formats.tracing.span_table import cells
-from tracekit.history.operations import Int64, Operations, Outcome, operations_of
+from tracekit.history.operations import Operations, Outcome, operations_of
 from tracekit.history.sessions import READS
 from tracekit.kernels.engine import kernels
-from tracekit.registry import Export
-from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.output import write_whole
 from tracekit.trace.trace import Trace
-from tracekit.words import count, listed
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
 WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line")
@@ -127,7 +127,7 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     rows = np.concatenate([operations.invoke, operations.completion])
     rows = rows[rows >= 0]
     fields = [name for name, column in trace.columns.items() if name not in WRITTEN and column.present[rows].any()]
-    unsure = operations.doubtful.any() or trace.set_aside.spoiling(lambda field: True)
+    unsure = operations.doubtful.any() or trace.set_aside.describe_relevant(lambda field: True)
     early, risk = int((operations.invoke < 0).sum()), "a checker may report violations that never happened"
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows) < len(trace),

@@ -9,8 +9,8 @@ from typing import Any, BinaryIO
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
-from tracekit.registry import Export
 from tracekit.trace.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.output import write_whole

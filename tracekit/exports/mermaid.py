@@ -7,11 +7,10 @@ from pathlib import Path
 
 import numpy as np
 
+from tracekit.base.words import clean, count, shorten, wrapped
 from tracekit.exports.window import DECLARATIONS, Window, diagram
-from tracekit.formats.text import shorten
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind
-from tracekit.words import clean, count, wrapped
 
 MOST = 250
 """Events: Mermaid refuses more than 50,000 characters."""

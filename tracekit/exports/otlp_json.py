@@ -11,16 +11,16 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
+from tracekit.exports.export import Export
 from tracekit.exports.text import as_json, comma_separated, concatenated, json_texts, write_json_lines
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.formats.tracing.span_table import SpanTable, cells
-from tracekit.immutable import immutable_value
 from tracekit.order.spans import SpanKind
-from tracekit.registry import Export
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.output import write_whole
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 REQUEST = 2048
 """Spans in a line: collectors refuse large requests."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.registry import Export
+from tracekit.exports.export import Export
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.trace import Trace
 

@@ -14,6 +14,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Rows
+from tracekit.base.words import count
 from tracekit.exports.text import (
     as_json,
     batches,
@@ -26,10 +28,8 @@ from tracekit.exports.text import (
 )
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
 from tracekit.formats.tracing.span_table import cells
-from tracekit.order.happens_before import Rows
 from tracekit.order.spans import span_rows
 from tracekit.trace.output import write_whole
-from tracekit.words import count
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:

@@ -10,11 +10,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import order_by
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.exports.export import Export
 from tracekit.exports.text import quoted, wrapped, write_lines
-from tracekit.registry import Export
-from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind

@@ -11,8 +11,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base.words import clean_json
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
-from tracekit.words import clean_json
 
 BATCH = 1 << 16
 

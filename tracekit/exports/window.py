@@ -9,16 +9,15 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Rows, order_by
+from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.exports.export import Export
 from tracekit.exports.text import concatenated
 from tracekit.formats.tracing.span_table import cells
-from tracekit.order.happens_before import Rows
-from tracekit.registry import Export
-from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 DECLARATIONS = "what the run declares (claims, bounds, coverage)"
 MEANING = "what fields mean: viewers show them, but checks need the original file"

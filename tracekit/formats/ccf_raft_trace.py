@@ -21,9 +21,9 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from tracekit.formats.format import Format
 from tracekit.formats.json_fields import MALFORMED, natural, typed
 from tracekit.formats.text import Rejects, collector_paused, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run

@@ -10,8 +10,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
-from tracekit.immutable import immutable_value
 from tracekit.trace.columns import numbers_of
 
 LONGEST = 4000

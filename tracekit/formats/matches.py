@@ -8,16 +8,14 @@ from itertools import accumulate, pairwise
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
+from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.formats.expressions import Expression
 from tracekit.formats.text import Rejects, offsets_of
-from tracekit.immutable import immutable
-from tracekit.threads import side_by_side
 from tracekit.trace.columns import Column, from_arrow
-
-Int64 = NDArray[np.int64]
 
 BATCH = 1 << 16
 MARK = b"\1"
@@ -69,7 +67,7 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
         return data.find(b"\n", place, end) + 1 or end
 
     stretches = [(line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)]
-    pieces = side_by_side(lambda stretch: _search(expression, data, *stretch), stretches)
+    pieces = parallel_map(lambda stretch: _search(expression, data, *stretch), stretches)
     return _spliced(pieces) or _search(expression, data, begin, end)
 
 

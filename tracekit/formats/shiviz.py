@@ -15,23 +15,20 @@ from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
 from tracekit.formats.expressions import Expression, compile_expression
+from tracekit.formats.format import Format
 from tracekit.formats.matches import Found, find_marked, set_aside_rest, texts_at
 from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order, read_clocks
-from tracekit.registry import Format
-from tracekit.threads import Task
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import NOT_MATCHED, Trace
-
-Int64 = NDArray[np.int64]
-Mask = NDArray[np.bool_]
 
 NAME = "shiviz"
 EXPRESSIONS = (
@@ -191,7 +188,7 @@ def _trace(
     )  # fmt: skip
 
 
-def _usable(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Mask:
+def _usable(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Bool:
     """Events that have a host and a clock that names it; the others are set aside."""
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}

@@ -14,16 +14,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import Column
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.trace import SetAside, SetAsides
 
 BINARY = "no text, but binary data"
-SHOWN = 120
-"""Characters of a bad row that are shown."""
-
-
 BYTE_ORDER_MARKS = {b"\xef\xbb\xbf": "utf-8-sig", b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16"}
 
 
@@ -118,11 +115,6 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
     )
 
 
-def shorten(text: str, width: int = SHOWN) -> str:
-    """A bad row as it is shown."""
-    return text if len(text) <= width else text[: width - 1] + "…"
-
-
 def first_line(data: bytes) -> str:
     """The first line that is not blank, shortened: what an error says was found."""
     for line in data[:4096].split(b"\n"):
@@ -172,11 +164,3 @@ def coded(texts: Sequence[str], codes: NDArray[Any]) -> Column:
     values = table[codes]
     present = values >= 0
     return Column(values, None if present.all() else present, pa.array(list(distinct), pa.string()))
-
-
-def as_int(text: str | None) -> int | None:
-    """The integer that canonical JSON text is, where it is one that a column can hold."""
-    if text is None or len(text) > 20 or not text.isascii() or not text.removeprefix("-").isdecimal():
-        return None
-    number = int(text)
-    return number if -(2**63) <= number < 2**63 else None

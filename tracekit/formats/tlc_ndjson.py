@@ -15,9 +15,9 @@ import orjson
 import pyarrow as pa
 
 from tracekit.formats.edn import dumps
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order
-from tracekit.registry import Format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_values
 from tracekit.trace.run import Run

@@ -10,14 +10,11 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
-from tracekit.sets import order_by
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
-
-Int64 = NDArray[np.int64]
-Mask = NDArray[np.bool_]
 
 BYTES_OF_WORK = 4
 """Bytes that cost about as much as one event elsewhere."""
@@ -39,7 +36,7 @@ class Clocks:
     row: Int64
     name: Int64
     value: Int64
-    bad: Mask
+    bad: Bool
 
     def take(self, rows: Int64) -> Clocks:
         """The clocks of some events, given in ascending order."""

@@ -10,10 +10,9 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
-from tracekit.history.operations import Bool, Int64
-from tracekit.sets import order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import from_arrow, numbers_of

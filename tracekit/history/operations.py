@@ -11,17 +11,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, difference, factorize, order_by, unique
+from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
-from tracekit.immutable import immutable, immutable_value
 from tracekit.order.program import ProgramOrder
-from tracekit.sets import difference, factorize, order_by, unique
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import duration
-
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 BEGINNING = -(2**63) + 1
 """Start of an operation whose invocation was not recorded: after the initial state, before everything recorded."""

@@ -12,12 +12,12 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from tracekit.base.arrays import order_by
+from tracekit.base.words import as_int, shorten
 from tracekit.errors import TracekitError
-from tracekit.formats.text import as_int, shorten
 from tracekit.history.models import parse_model
 from tracekit.history.models.jepsen import Workload, workload_named
 from tracekit.history.operations import Outcome, operations_of
-from tracekit.sets import order_by
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import Column, from_values
 from tracekit.trace.schema import Kind

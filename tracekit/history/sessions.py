@@ -15,17 +15,12 @@ Open writes
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
 from tracekit.history.operations import Operations, Outcome, overlapping
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by, unique
 from tracekit.trace.trace import Trace
-
-Int32 = NDArray[np.int32]
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 INITIAL = -1
 """Source of a read of the initial value."""

@@ -6,10 +6,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable
 from tracekit.isolation.relations import Edges
-from tracekit.sets import order_by
 
 
 @immutable

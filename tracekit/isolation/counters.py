@@ -6,11 +6,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.isolation.initial import before_changes
 from tracekit.isolation.relations import NONE, Anomalies, final, own_last, turns
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import factorize, isin, order_by
 
 LARGEST = 2**40
 """Of amounts, so that no sum overflows."""

@@ -7,13 +7,12 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.immutable import immutable
 from tracekit.isolation.graph import Decision, Graph, likely_order, places
 from tracekit.isolation.relations import NONE, Edges, Kind, edges
 from tracekit.isolation.transactions import Transactions
 from tracekit.isolation.versions import Versions
-from tracekit.sets import isin, order_by
 
 ORDERS = ((), (Kind.SESSION,), (Kind.REALTIME,), (Kind.SESSION, Kind.REALTIME))
 """What a cycle may use beside reads and writes. The less it needs, the more levels it rules out."""

@@ -7,16 +7,15 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks import witness
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.words import count, listed
 from tracekit.consistency.ladder import ruled_out
 from tracekit.isolation.cycles import Cycle, has_phantom, kind_of
 from tracekit.isolation.relations import NONE, Edges, Kind
 from tracekit.isolation.transactions import F, Transactions
 from tracekit.isolation.versions import Versions
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by, unique
-from tracekit.words import count, listed
+from tracekit.rules import witness
 
 STEPS = 20
 """Where the transactions of a finding have more steps together, only those that matter are printed."""

@@ -6,14 +6,13 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.execution import STEPS, Budget
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.immutable import immutable, immutable_value
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.transactions import Transactions
 from tracekit.kernels.engine import kernels
-from tracekit.sets import order_by
 
 AN_EDGE = 16
 """Edges that a kernel follows in one step of a budget."""

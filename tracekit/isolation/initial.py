@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.immutable import immutable
 from tracekit.isolation.relations import at_or, lookup
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import isin, order_by, unique
 
 ADVICE = "--model rw-register:initial=VALUE or initial=any says how the store began"
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Set
 from dataclasses import replace
 
+from tracekit.base.immutable import immutable_value
 from tracekit.consistency.doubts import client_check
 from tracekit.consistency.history import history_of, transactional
 from tracekit.consistency.ladder import FAMILIES, in_turn
 from tracekit.execution import Execution, Options
-from tracekit.immutable import immutable_value
-from tracekit.registry import Check, checks
+from tracekit.registry import checks
 from tracekit.results import CheckResult
+from tracekit.rules.check import Check
 
 
 @immutable_value

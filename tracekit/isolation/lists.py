@@ -6,8 +6,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.checks.answers import Int64
-from tracekit.checks.facts import spans
+from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.history.canonical import json_text
 from tracekit.isolation.relations import (
     NONE,
@@ -25,7 +24,7 @@ from tracekit.isolation.relations import (
     turns,
 )
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.facts import spans
 from tracekit.trace.columns import numbers_of
 
 _MEMBER = r'(-?\d+|"[^",\\]*")'

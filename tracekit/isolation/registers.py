@@ -8,7 +8,7 @@ from itertools import chain
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64
 from tracekit.isolation.relations import NONE, Anomalies, Inferred, Reads, at_or, final, lookup, own_last
 from tracekit.isolation.transactions import F, Steps, Transactions
 

@@ -8,11 +8,10 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable
 from tracekit.isolation.transactions import Steps
-from tracekit.sets import order_by
+from tracekit.rules.facts import Facts
 
 NONE = -1
 """No step; as a read's writer: it is open which of several it was."""

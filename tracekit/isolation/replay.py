@@ -7,7 +7,7 @@ from itertools import chain
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64
 from tracekit.execution import Budget
 from tracekit.isolation.choices import Choices
 from tracekit.isolation.counters import sums

@@ -14,10 +14,9 @@ from itertools import chain
 
 import numpy as np
 
-from tracekit.checks.answers import Bool
+from tracekit.base.arrays import Bool, isin
 from tracekit.history.canonical import json_text
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import isin
 
 MOST = 5_000_000
 """Reads that scans, or reads of sets, may become."""

@@ -10,12 +10,11 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64, isin
 from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.rewriting import MOST, Step, TooMuchError, expanded
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import isin
 
 
 def rows_found(txns: Transactions, steps: Steps) -> Steps:

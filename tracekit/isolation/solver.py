@@ -6,11 +6,10 @@ import numpy as np
 from pysat.formula import IDPool
 from pysat.solvers import Minicard
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64, order_by
 from tracekit.isolation.choices import Choices
 from tracekit.isolation.graph import Graph, places
 from tracekit.isolation.relations import NONE
-from tracekit.sets import order_by
 
 CONFLICTS = 10_000
 """That the solver may meet between two looks at the budget."""

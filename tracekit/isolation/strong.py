@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
-from tracekit.checks.facts import spans
+from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.words import count
 from tracekit.execution import Budget
 from tracekit.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions
 from tracekit.isolation.levels import Level
@@ -18,8 +18,7 @@ from tracekit.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.isolation.replay import objections
 from tracekit.isolation.solver import Solver
 from tracekit.isolation.versions import Versions
-from tracekit.sets import order_by, unique
-from tracekit.words import count
+from tracekit.rules.facts import spans
 
 SUCCESSORS = 4
 """Of the writes that are known to follow a version, so many get edges from its readers at once; others on demand."""

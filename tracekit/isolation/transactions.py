@@ -13,19 +13,18 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts, spans
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.canonical import canonical, json_text
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.facts import Facts, spans
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.history import MICRO_OPERATIONS, describe_step
-from tracekit.words import count
 
 NIL = -1
 """The code of no value, and of no key."""

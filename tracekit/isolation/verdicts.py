@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.base.arrays import unique
 from tracekit.consistency.doubts import NEW_VALUES, doubts_of, only
 from tracekit.consistency.ladder import ruled_out
 from tracekit.execution import Budget, Execution, Options
@@ -18,7 +19,6 @@ from tracekit.isolation.relations import NONE, Anomalies, Reads
 from tracekit.isolation.transactions import F
 from tracekit.isolation.versions import UNWRITTEN, Versions, lost_updates, unrepeated
 from tracekit.results import CheckResult, Violation
-from tracekit.sets import unique
 
 EMPTY = "initial state: empty, counters at 0 (assumed; else say --model rw-register:initial=VALUE)"
 CERTIFIED = 100_000

@@ -7,8 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import spans
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.operations import NEVER
@@ -20,7 +19,7 @@ from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, be
 from tracekit.isolation.rewriting import rewritten, without_unknown
 from tracekit.isolation.scans import Scans, rows_found
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.facts import spans
 
 UNWRITTEN = ("thin-air-read", "garbage-read")
 """Anomalies that say: nobody wrote this."""

@@ -11,14 +11,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import Int64
+from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.words import count
 from tracekit.execution import Budget
 from tracekit.isolation.graph import A_CALL, AN_EDGE, Decision, Graph, Nodes, likely_order, places, reads_from, sessions
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
-from tracekit.sets import isin, order_by, unique
-from tracekit.words import count
 
 Pairs = tuple[Int64, Int64]
 """Writes that were seen, and the reads that passed them over."""

@@ -6,11 +6,9 @@ firsts: shape (nodes + 1,), targets: shape (edges,): node u has edges to ``targe
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int32
 from tracekit.kernels.engine import kernel
-
-Int32 = NDArray[np.int32]
 
 
 @kernel

@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import numpy as np
-from numpy.typing import NDArray
-
+from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
-
-Int64 = NDArray[np.int64]
 
 
 @kernel

@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int8, Int32, Int64
 from tracekit.kernels.engine import kernel
-
-Int32 = NDArray[np.int32]
-Int64 = NDArray[np.int64]
-Int8 = NDArray[np.int8]
 
 
 @kernel

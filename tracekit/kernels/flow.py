@@ -8,11 +8,10 @@ arc back, `room` how much more it can take; `supply` and `demand` what each node
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 
-Int64 = NDArray[np.int64]
 UNREACHED = -1
 
 

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64
 from tracekit.kernels.engine import kernel
-
-Bool = NDArray[np.bool_]
-Int64 = NDArray[np.int64]
 
 
 @kernel

@@ -7,12 +7,9 @@ condition is true, given by its first and last state.
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int32, Int64
 from tracekit.kernels.engine import kernel
-
-Int32 = NDArray[np.int32]
-Int64 = NDArray[np.int64]
 
 IRRELEVANT = -1
 

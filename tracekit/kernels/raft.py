@@ -9,9 +9,8 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
-
-Int64 = NDArray[np.int64]
 
 PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = 0, 1, 2, 3, 4, 5, 6
 LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = 0, 1, 2, 3, 4, 5, 6, 7

@@ -9,13 +9,12 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.errors import nearest
 from tracekit.execution import Execution
 from tracekit.history.models import UNKNOWN
 from tracekit.history.models.values import decoded, frozen
 from tracekit.history.operations import Outcome
-from tracekit.sets import isin
 from tracekit.trace.columns import ListColumn, texts_of
 from tracekit.trace.schema import KINDS, Kind
 from tracekit.trace.trace import Trace

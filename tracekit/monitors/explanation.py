@@ -7,13 +7,13 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from tracekit.checks.witness import violation
+from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.monitors.events import Event, rows_of
 from tracekit.monitors.rules import Broken
 from tracekit.monitors.search import Refusal, Search, Trail
 from tracekit.results import Edge, Violation
-from tracekit.words import count
+from tracekit.rules.witness import violation
 
 EVENTS, STATES, MEMBERS, CHARACTERS = 6, 4, 6, 80
 """How much is shown: the last events of a prefix; states; the last members of a collection; of any other value."""

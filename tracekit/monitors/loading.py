@@ -12,12 +12,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeGuard
 
+from tracekit.base.plugins import describe_failure
 from tracekit.errors import TracekitError
 from tracekit.monitors.rules import Rule
 from tracekit.monitors.specification import Specification
 from tracekit.monitors.verdicts import Monitor, as_check
-from tracekit.plugins import describe_failure
-from tracekit.registry import Check
+from tracekit.rules.check import Check
 
 MonitorSource = str | os.PathLike[str] | Monitor
 WANTED = "a function with @rule, or a subclass of Specification with an @action"

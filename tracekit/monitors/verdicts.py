@@ -11,7 +11,9 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.recorded import cut_off, gaps_in_seq
+from tracekit.base.arrays import isin, unique
+from tracekit.base.plugins import describe_failure
+from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models.alarm import OutOfTime, alarmed
@@ -21,13 +23,11 @@ from tracekit.monitors.rules import Broken, Rule
 from tracekit.monitors.schedule import ANY_TIME, Schedule, Window, recorded_windows
 from tracekit.monitors.search import Search
 from tracekit.monitors.specification import Specification
-from tracekit.plugins import describe_failure
-from tracekit.registry import Check
 from tracekit.results import CheckResult, Violation
-from tracekit.sets import isin, unique
+from tracekit.rules.check import Check
+from tracekit.rules.gaps import cut_off, gaps_in_seq
 from tracekit.trace.columns import texts_of
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 Monitor = Rule | type[Specification]
 
@@ -174,7 +174,7 @@ def _windows(
 def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
     """No findings yet, but for the flaws of the recording."""
     trace = execution.trace
-    spoiled = trace.set_aside.spoiling(lambda field: True)
+    spoiled = trace.set_aside.describe_relevant(lambda field: True)
     if not spoiled and any(map(is_operation, events)):
         spoiled = next((f"the history has a flaw ({flaw})" for flaw in execution.operations.problems), "")
     missing = spoiled or gaps_in_seq(execution) or cut_off(execution) or _missing_send(execution)

@@ -7,15 +7,13 @@ from collections.abc import Mapping
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.order.cuts import Cut
 from tracekit.order.happens_before import HappensBefore
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
-
-Int64 = NDArray[np.int64]
 
 INCIDENTAL = frozenset({
     "seq", "index", "time_ns", "true_time_ns", "lamport", "vclock", "message", "op", "source", "line",

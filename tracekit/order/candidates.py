@@ -11,14 +11,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.immutable import immutable
 from tracekit.order.matching import NOBODY
-from tracekit.sets import factorize
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-
-Bool = NDArray[np.bool_]
-Int64 = NDArray[np.int64]
 
 UNSTAMPED = np.iinfo(np.int64).min
 

@@ -17,13 +17,12 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable, immutable_value
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
-from tracekit.sets import order_by
 from tracekit.trace.trace import Trace
 
-Int64 = NDArray[np.int64]
 Point = tuple[int, int]
 
 

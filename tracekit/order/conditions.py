@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.immutable import immutable
 
 Truth = NDArray[np.bool_]
 Counts = Sequence[int]

@@ -16,12 +16,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
-from tracekit.sets import isin, order_by
 from tracekit.trace.schema import Kind
 
-Int64 = NDArray[np.int64]
 Counts = tuple[int, ...]
 
 

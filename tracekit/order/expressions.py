@@ -34,8 +34,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NoReturn, TypeVar
 
+from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
-from tracekit.immutable import immutable_value
 
 LONGEST = 2_000
 """Characters that an expression may have."""

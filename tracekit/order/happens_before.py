@@ -20,21 +20,20 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Rows, factorize, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Messages, Origin
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import Recovered, recover
-from tracekit.sets import factorize, order_by, unique
 from tracekit.trace.memory import installed
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 if TYPE_CHECKING:
     import networkx as nx
 
-Rows = NDArray[np.int64]
 CAUSAL = "causal (vector clock)"
 """Reason of an edge that was recovered from vectors."""
 CELLS = 1 << 28

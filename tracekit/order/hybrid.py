@@ -11,12 +11,9 @@ from enum import IntEnum
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.order.happens_before import HappensBefore
-from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
-
-Bool = NDArray[np.bool_]
-Int64 = NDArray[np.int64]
 
 
 class HybridError(IntEnum):

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.immutable import immutable
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, Origin
-from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
-
-Int64 = NDArray[np.int64]
 
 
 @immutable

@@ -8,10 +8,10 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import factorize, isin, order_by
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -238,7 +238,7 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
     alike.
     """
     until = np.diff(program.starts)
-    if trace.set_aside.spoiling(lambda name: name in ("seq", "peer")):
+    if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")):
         return np.zeros_like(until)
     rows, step = program.rows, program.steps(trace)
     nameless = trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows] & (peer[rows] == NOBODY)

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.binder import Binder
 from tracekit.order.conditions import Condition, Some, Sum, changes, doubt

@@ -5,9 +5,9 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import order_by
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
-from tracekit.sets import order_by
 from tracekit.trace.assemble import file_order
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

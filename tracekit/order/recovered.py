@@ -12,16 +12,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int32, Int64, factorize, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.sets import factorize, order_by, unique
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-Int32 = NDArray[np.int32]
-Int64 = NDArray[np.int64]
 NO_LIMIT = np.iinfo(np.int64).max
 
 

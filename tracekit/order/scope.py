@@ -9,14 +9,13 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int32, Int64
+from tracekit.base.immutable import immutable
 from tracekit.order.cuts import Cut
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.synchronised import CHUNK, Synchronised
 from tracekit.trace.schema import Kind
 
-Int32 = NDArray[np.int32]
-Int64 = NDArray[np.int64]
 CELLS = 50_000_000
 """Events times processes, of those events that matter, up to which the order among them is written out."""
 

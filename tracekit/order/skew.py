@@ -7,10 +7,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
-
-Int64 = NDArray[np.int64]
 
 UNDECLARED = np.iinfo(np.int64).max
 

@@ -6,14 +6,10 @@ from enum import IntEnum
 from functools import cached_property
 
 import numpy as np
-from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
-from tracekit.sets import factorize, order_by
+from tracekit.base.arrays import Bool, Int64, factorize, order_by
+from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
-
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 
 class SpanKind(IntEnum):

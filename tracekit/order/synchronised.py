@@ -11,14 +11,12 @@ by the clock, happens-before.
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, factorize
+from tracekit.base.immutable import immutable
 from tracekit.order.happens_before import HappensBefore
-from tracekit.sets import factorize
 from tracekit.trace.schema import NEMESIS
 
-Int64 = NDArray[np.int64]
 NEVER = np.iinfo(np.int64).min
 FARTHEST = 2**62
 CHUNK = 100_000

@@ -17,14 +17,13 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.conditions import OPERATORS, Levels, Sum, changed
 from tracekit.order.cuts import Cut
 from tracekit.order.scope import Scope, Steps
-from tracekit.sets import order_by, unique
 
-Int64 = NDArray[np.int64]
 NODES = 5_000_000
 """Groups of events up to which the minimum cut is tried."""
 UNBOUNDED = 2**62

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
-from tracekit.immutable import immutable_value
+from tracekit.base.immutable import immutable_value
 
 HEADINGS = ("Meaning", "Example", "Needs", "Cannot see", "Cost", "Reference")
 """The parts of every check's page, in this order."""

@@ -12,10 +12,10 @@ import duckdb
 from tracekit.api import Settings, execution_of, result_of
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.inputs.values import Source
 from tracekit.queries.order import Order
 from tracekit.queries.views import VIEWS, violations
 from tracekit.results import Result
-from tracekit.sources import Source
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -10,10 +10,9 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Bool, Int64, factorize, order_by
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.history.operations import Bool, Int64
-from tracekit.sets import factorize, order_by
 from tracekit.trace.columns import is_text, numbers_of
 from tracekit.trace.schema import Kind
 

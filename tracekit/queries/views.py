@@ -6,12 +6,12 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64, difference, order_by
 from tracekit.consistency.history import transactional
 from tracekit.execution import Execution
-from tracekit.history.operations import Int64, Outcome
+from tracekit.history.operations import Outcome
 from tracekit.isolation.transactions import F, Transactions
 from tracekit.results import Result
-from tracekit.sets import difference, order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from tracekit.words import duration, listed
+from tracekit.base.words import duration, listed
 
 if TYPE_CHECKING:
     from tracekit.record.cluster import Cluster

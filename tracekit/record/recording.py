@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass, field
 from functools import partial
 
+from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.record.clients import Target, describe_error, require, without_passwords
 from tracekit.record.history import History, Session
@@ -16,7 +17,6 @@ from tracekit.record.load import running
 from tracekit.record.nemesis import Nemesis
 from tracekit.record.systems import System
 from tracekit.record.workloads import Workload
-from tracekit.words import count
 
 
 @dataclass(frozen=True)

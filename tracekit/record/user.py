@@ -6,11 +6,11 @@ import runpy
 import sys
 from pathlib import Path
 
+from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.record.clients import describe_error
 from tracekit.record.systems import System
 from tracekit.record.workloads import WORKLOADS
-from tracekit.words import listed
 
 
 def load(text: str) -> System:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 from functools import cached_property
 
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
 from tracekit.execution import Execution
-from tracekit.immutable import immutable_value
 from tracekit.order.beginning import INCIDENTAL, common_beginning
 from tracekit.report.times import Times
 from tracekit.results import WitnessEvent
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.words import count
 
 FIELDS = 4
 """Differing fields that are named."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
+from tracekit.base.words import clean, wrapped
 from tracekit.results import Violation
-from tracekit.words import clean, wrapped
 
 Style = Callable[[str, str], str]
 """Colours a text by its role: ``style(text, "violated")``."""

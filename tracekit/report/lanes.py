@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows
+from tracekit.base.words import clean
 from tracekit.execution import Execution
 from tracekit.report.finding import Style, plain
 from tracekit.trace.schema import Kind
-from tracekit.words import clean
 
-Rows = NDArray[np.int64]
 MARKS = {Kind.SEND: "▶", Kind.RECEIVE: "◀", Kind.CRASH: "×", Kind.RESTART: "↻", Kind.FAULT: "!"}
 LANES = 12
 """Processes that have a lane; further ones share the last."""

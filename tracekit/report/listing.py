@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows, order_by
+from tracekit.base.words import clean, count
 from tracekit.execution import Execution
 from tracekit.order.selection import seconds
-from tracekit.sets import order_by
-from tracekit.words import clean, count
 
-Rows = NDArray[np.int64]
 SHOWN = 200
 """Lines that are written out."""
 

@@ -6,12 +6,12 @@ import html
 from typing import TYPE_CHECKING, Unpack
 
 from tracekit.api import Settings, result_of
+from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution
-from tracekit.immutable import immutable_value
+from tracekit.inputs.values import Source
 from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import causes_first, extent, gist, render
 from tracekit.results import Result, Verdict
-from tracekit.sources import Source
 
 if TYPE_CHECKING:
     import pandas as pd

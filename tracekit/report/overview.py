@@ -5,11 +5,11 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import order_by
+from tracekit.base.words import clean, count
 from tracekit.execution import Execution
-from tracekit.sets import order_by
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
-from tracekit.words import clean, count
 
 BARS = "▁▂▃▄▅▆▇█"
 COLUMNS = 10, 100

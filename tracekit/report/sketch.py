@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from tracekit.base.words import clean
 from tracekit.execution import Execution
 from tracekit.results import Step, Violation
-from tracekit.words import clean
 
 WIDTH, NAMES, LANE, RADIUS = 720, 110, 34, 10
 """In pixels."""

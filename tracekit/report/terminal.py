@@ -6,12 +6,12 @@ import textwrap
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 
+from tracekit.base.words import clean, count, wrapped
 from tracekit.consistency.ladder import RELATED, implied
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
 from tracekit.trace.trace import IGNORED
-from tracekit.words import clean, count, wrapped
 
 WIDTH = 100
 LINES = 36

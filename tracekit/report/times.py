@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows
 from tracekit.execution import Execution
-
-Rows = NDArray[np.int64]
 
 
 class Times:

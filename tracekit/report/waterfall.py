@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from tracekit.base.words import clean, count, duration, wrapped
 from tracekit.report.finding import Style, plain
 from tracekit.results import Result
-from tracekit.words import clean, count, duration, wrapped
 
 NAMES = 44
 """Most characters of names, with their indentation."""

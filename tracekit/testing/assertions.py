@@ -6,9 +6,9 @@ from typing import Unpack
 
 from tracekit.api import Names, Settings, analyze, names, patterns_of
 from tracekit.errors import CheckFailed, TracekitError
+from tracekit.inputs.values import Source
 from tracekit.registry import select_checks
 from tracekit.results import Result, Verdict
-from tracekit.sources import Source
 
 __tracebackhide__ = True
 

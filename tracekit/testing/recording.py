@@ -17,8 +17,8 @@ from tracekit.api import Settings, options_of, patterns_of
 from tracekit.consistency.history import transactional
 from tracekit.errors import CheckFailed, TracekitError, nearest
 from tracekit.execution import Execution
+from tracekit.inputs.values import trace_of
 from tracekit.results import Result
-from tracekit.sources import trace_of
 from tracekit.testing.assertions import LINEARIZABLE, assert_holds
 from tracekit.testing.conventions import history_of
 from tracekit.testing.journal import Journal, place_of

@@ -7,16 +7,15 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, union
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
-from tracekit.sets import union
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
 
-Mask = NDArray[np.bool_]
 SLICE = 1 << 16
 
 UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
@@ -121,17 +120,17 @@ class _Log:
             return f"row {row}"
         return f"{(self.source.at(row) if self.source is not None else None) or self.path}:{line}"
 
-    def rows(self, mask: Mask, reason: str, column: AnyColumn) -> Mask:
+    def rows(self, mask: Bool, reason: str, column: AnyColumn) -> Bool:
         """Notes whole rows; returns the mask."""
         self._note(mask, reason, column, None)
         return mask
 
-    def fields(self, mask: Mask, reason: str, column: AnyColumn, name: str) -> Mask:
+    def fields(self, mask: Bool, reason: str, column: AnyColumn, name: str) -> Bool:
         """Notes single values; returns the mask."""
         self._note(mask, reason, column, name)
         return mask
 
-    def _note(self, mask: Mask, reason: str, column: AnyColumn, name: str | None) -> None:
+    def _note(self, mask: Bool, reason: str, column: AnyColumn, name: str | None) -> None:
         rows = np.flatnonzero(mask)
         if not len(rows):
             return
@@ -232,7 +231,7 @@ def _texts(column: Column) -> list[str]:
     return [] if column.texts is None else list(column.texts.to_pylist())
 
 
-def _blank(column: Column) -> Mask:
+def _blank(column: Column) -> Bool:
     empty = column.code("")
     blank = np.zeros(len(column), np.bool_) if column.valid is None else ~column.valid
     return blank | (column.values == empty) if empty >= 0 else blank

@@ -16,8 +16,7 @@ from numpy.typing import NDArray
 # pyarrow.compute only passes these on, after it has spent a tenth of a small analysis on writing docstrings.
 from pyarrow._compute import MatchSubstringOptions, call_function
 
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
+from tracekit.base.arrays import Bool, Int64
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -15,8 +15,8 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import unique
 from tracekit.errors import TracekitError
-from tracekit.sets import unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind

@@ -13,8 +13,8 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from tracekit.base.threads import prefetch
 from tracekit.errors import TracekitError
-from tracekit.threads import ahead
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
 from tracekit.trace.memory import installed, too_large
@@ -207,7 +207,7 @@ def _read_columns(
                 kind = _read_as(schema.field(name).type)
                 readers[name] = ColumnReader(kind, rows, members.get(name), narrow=name == "vclock")
         batches = file.iter_batches(batch_size=BATCH, columns=names, use_threads=rows > BATCH)
-        for batch in ahead(batches) if rows > 4 * BATCH else batches:
+        for batch in prefetch(batches) if rows > 4 * BATCH else batches:
             for name, reader in readers.items():
                 array = batch.column(batch.schema.get_field_index(name))
                 if isinstance(reader, ColumnReader) and not supported(array.type):

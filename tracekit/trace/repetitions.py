@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.sets import difference, order_by
+from tracekit.base.arrays import difference, order_by
+from tracekit.base.words import count
 from tracekit.trace.assemble import file_order
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 
 def without_repetitions(trace: Trace) -> Trace:

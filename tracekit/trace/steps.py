@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.sets import unique
+from tracekit.base.arrays import unique
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
 
 STEP = pa.struct({"f": pa.string(), "key": pa.string(), "value": pa.string(), "version": pa.int64()})

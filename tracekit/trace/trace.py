@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.immutable import immutable_value
-from tracekit.sets import isin
+from tracekit.base.arrays import isin
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.words import count
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -84,7 +84,7 @@ class SetAsides:
         parts = ((self.count - ignored, "row", "set aside"), (ignored, "line", "ignored"))
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
-    def spoiling(self, matters: Callable[[str], bool]) -> str:
+    def describe_relevant(self, matters: Callable[[str], bool]) -> str:
         """What was set aside and may change a verdict, with the first of it; empty where nothing may.
 
         matters: whether a verdict is built from a field. Whole rows always matter, unless their reader says that they

@@ -6,13 +6,11 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, unique
+from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.immutable import immutable
-from tracekit.sets import unique
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.trace import SetAside
-
-Int64 = NDArray[np.int64]
 
 LARGEST = 1 << 28
 """Entries of all clocks together: two gigabytes."""

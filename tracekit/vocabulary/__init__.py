@@ -9,7 +9,7 @@ from dataclasses import field
 from functools import cache
 from typing import Any
 
-from tracekit.immutable import immutable_value
+from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Field
 
 

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary import Vocabulary
-from tracekit.words import count
 
 FIELDS = (
     Field(

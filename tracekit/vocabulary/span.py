@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from tracekit.base.words import duration
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary import Vocabulary
-from tracekit.words import duration
 
 BEGINS = {"client": "calls", "server": "handles", "producer": "sends", "consumer": "takes"}
 

@@ -16,8 +16,8 @@ from reference_impls.runtime.faults import Nemesis
 from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.tcp.cluster import ProcessCluster
 from tracekit.errors import TracekitError
+from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation
-from tracekit.reading import read_trace
 from tracekit.trace.columns import from_values
 from tracekit.trace.join import join
 from tracekit.trace.schema import NEMESIS

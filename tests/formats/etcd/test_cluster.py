@@ -12,12 +12,12 @@ from pathlib import Path
 import pytest
 
 from benchmarks.etcd import Record, entry, frames, state
+from tests.docs.test_docs import shell
 from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, written
-from tests.test_docs import shell
 from tracekit.analysis import analyze
 from tracekit.checks.raft.state import Raft
 from tracekit.execution import Execution
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join, runs_of
 from tracekit.trace.parquet import write_parquet
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tracekit.analysis import analyze
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.results import Result
 
 RUNS = Path(__file__).parent / "library"

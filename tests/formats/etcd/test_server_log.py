@@ -12,7 +12,7 @@ from tests.formats.etcd.files import EXAMPLE, joined, violated, written
 from tests.formats.fuzz import damaged, survives
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
-from tracekit.reading import read_trace
+from tracekit.inputs.reading import read_trace
 from tracekit.registry import formats
 
 LINES = (EXAMPLE / "n1.log").read_text().splitlines(keepends=True)

@@ -14,8 +14,8 @@ from tests.formats.etcd.files import joined, violated, written
 from tests.formats.fuzz import damaged, survives
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
+from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels
-from tracekit.reading import read_trace
 from tracekit.registry import formats
 from tracekit.trace.trace import TORN
 

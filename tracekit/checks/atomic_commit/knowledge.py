@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64, answer
+from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.checks.atomic_commit.transactions import (
     DECISION,
     VOTE,
@@ -19,8 +19,8 @@ from tracekit.checks.atomic_commit.transactions import (
     Parties,
     Transactions,
 )
-from tracekit.checks.facts import NOT_KNOWN
-from tracekit.sets import factorize, isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
+from tracekit.rules.facts import NOT_KNOWN
 from tracekit.trace.schema import Kind
 
 

@@ -11,7 +11,8 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.words import count, duration, listed
 from tracekit.checks.atomic_commit.knowledge import did_before, failed_before, had_yes_vote, repeats, would_record
 from tracekit.checks.atomic_commit.transactions import (
     ABORT,
@@ -26,12 +27,11 @@ from tracekit.checks.atomic_commit.transactions import (
     Members,
     Transactions,
 )
-from tracekit.checks.rules import SHOWN, Finding, every, one, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.rule import SHOWN, Finding, every, one, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import count, duration, listed
 
 commit_rule = partial(rule, Transactions, domain="commit")
 

@@ -8,17 +8,16 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import NOT_KNOWN, Facts
-from tracekit.checks.past import Past
-from tracekit.checks.recorded import not_recorded, recorded
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
-from tracekit.checks.witness import in_causal_order
-from tracekit.immutable import immutable
-from tracekit.sets import isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
+from tracekit.rules.facts import NOT_KNOWN, Facts
+from tracekit.rules.fields import not_recorded, recorded
+from tracekit.rules.past import Past
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
+from tracekit.rules.witness import in_causal_order
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 NO_VOTE, YES_VOTE = 0, 1
 ABORT, COMMIT = 0, 1

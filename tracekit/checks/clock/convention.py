@@ -6,11 +6,11 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.order.recovered import surely_tick
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 ENOUGH = 3
 """Events that must say the same before that is taken for the recorder's convention."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, clear
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
@@ -27,10 +27,9 @@ from tracekit.checks.clock.logical import (
 )
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.vector import VectorClocks
-from tracekit.checks.rules import Finding, rule
 from tracekit.execution import Execution
 from tracekit.order.hybrid import HybridError, hybrid_errors, largest_causes
-from tracekit.sets import isin
+from tracekit.rules.rule import Finding, rule
 from tracekit.trace.schema import Kind
 
 COLUMNS = ("hlc.physical_ns", "hlc.logical")

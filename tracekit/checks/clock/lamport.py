@@ -7,7 +7,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.words import count
 from tracekit.checks.channel import Channels
 from tracekit.checks.clock.convention import ENOUGH, Convention
 from tracekit.checks.clock.logical import (
@@ -20,16 +21,14 @@ from tracekit.checks.clock.logical import (
     systematic,
 )
 from tracekit.checks.clock.timed import Timed
-from tracekit.checks.facts import Facts
-from tracekit.checks.rules import Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.order.candidates import Candidates
 from tracekit.order.matching import NOBODY
 from tracekit.results import Violation
-from tracekit.sets import isin
+from tracekit.rules.facts import Facts
+from tracekit.rules.rule import Finding, never, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 
 class LamportClocks(CountingClocks):

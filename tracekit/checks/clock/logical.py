@@ -11,18 +11,17 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, difference, order_by
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.checks.clock.convention import CLASSES, ENOUGH, PLAIN, SEND, Convention
 from tracekit.checks.clock.timed import Timed
-from tracekit.checks.facts import Facts
-from tracekit.checks.rows import Rows
-from tracekit.checks.rules import Finding, together
-from tracekit.checks.silence import Silence
 from tracekit.execution import Execution
-from tracekit.immutable import immutable, immutable_value
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
-from tracekit.sets import difference, order_by
+from tracekit.rules.facts import Facts
+from tracekit.rules.gaps import Silence
+from tracekit.rules.rows import Rows
+from tracekit.rules.rule import Finding, together
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)

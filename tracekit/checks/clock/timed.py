@@ -8,13 +8,12 @@ from functools import cached_property
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.immutable import immutable
 from tracekit.checks.clock.convention import clear
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
-from tracekit.sets import unique
 from tracekit.trace.schema import Kind
 
 

@@ -7,7 +7,9 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count, listed
 from tracekit.checks.clock.convention import Convention
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
@@ -27,18 +29,15 @@ from tracekit.checks.clock.logical import (
     systematic,
 )
 from tracekit.checks.clock.timed import Timed, may_have_learned
-from tracekit.checks.facts import Facts, spans
-from tracekit.checks.rules import Finding, rule
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.kernels.clocks import STARTED
 from tracekit.kernels.engine import kernels
 from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
-from tracekit.sets import difference, isin
+from tracekit.rules.facts import Facts, spans
+from tracekit.rules.rule import Finding, rule
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 WORDS = {
     WENT_BACK: "{event} knows {here} of {name}, but {earlier} before it knew {known}.",

@@ -7,9 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.checks.dht.ring import IN, OUT, Ring
-from tracekit.sets import order_by
 
 MOST = 16
 """Nodes of one ring."""

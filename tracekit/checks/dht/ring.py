@@ -10,13 +10,13 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.real_time import RealTime
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.timeline import Timeline
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import Facts
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.real_time import RealTime
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 POSITIONS = ("dht.node", "dht.successor", "dht.predecessor", "dht.owner", "dht.position")
@@ -225,8 +225,8 @@ class Ring(Timeline):
         """
         latest = self.states[np.argsort(-self.states.at)].first("process")
         crashed = self.kind(Kind.CRASH)[self.last[latest.process]] & self.whole[latest.process]
-        closed = isin(self.members.successor, self.members.node) & self.attending[self.members.process]
-        left = (latest.member == OUT) & (self.attending[latest.process] | (closed.all() and not self.unsettled))
+        closed = isin(self.members.successor, self.members.node) & self.recorded_to_end[self.members.process]
+        left = (latest.member == OUT) & (self.recorded_to_end[latest.process] | (closed.all() and not self.unsettled))
         return isin(np.arange(len(self.names)), latest.process[crashed | left])
 
     def throughout(self, nodes: Stays, since: Int64, until: Int64) -> Answers:
@@ -334,7 +334,7 @@ class Ring(Timeline):
         return self.declared_with("end") & self.trace.complete
 
     @cached_property
-    def attending(self) -> Bool:
+    def recorded_to_end(self) -> Bool:
         """Shape (names,): processes whose log is declared to have its end, or goes on after the last change anywhere
         and into the last round of states. Others may have stopped, or have done something that is not recorded."""
         states = self.states
@@ -359,7 +359,7 @@ class Ring(Timeline):
         """How many hosts may hold keys that nothing is recorded of."""
         known = unique(self.states.process)
         stored, keyed = self.named("dht.store"), self.key >= 0
-        silent = ~self.attending | ~self.records(stored & keyed) | self.shows(stored & ~keyed)
+        silent = ~self.recorded_to_end | ~self.records(stored & keyed) | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
         unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
         return int(silent.sum()) + max((self.trace.run.n or 0) - len(known), int((unknown >= 0).sum()))

@@ -13,15 +13,15 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64, answer, unless
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.words import count, listed
 from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, Stays
-from tracekit.checks.facts import Facts, spans
-from tracekit.checks.rules import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.sets import isin
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
+from tracekit.rules.facts import Facts, spans
+from tracekit.rules.rule import Finding, every, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 dht_rule = partial(rule, Ring)
 
@@ -96,7 +96,7 @@ def one_ring(ring: Ring) -> Finding:
     # A successor that is not recorded, or about to join, may be the next node
     known = (final.node[place] == nodes.successor) & (final.member[place] != MAYBE_IN) & (not ring.unsettled)
     for among in (nodes, following, final[place]):
-        known &= ring.attending[among.process]
+        known &= ring.recorded_to_end[among.process]
 
     def describe(i: int) -> Violation:
         at, after, other = int(nodes.at[i]), int(following.at[i]), int(final.at[place[i]])

@@ -6,12 +6,12 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import Facts
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, EXTEND, Events, Locks
-from tracekit.checks.real_time import FAR, RealTime
-from tracekit.immutable import immutable
-from tracekit.sets import isin
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import Facts
+from tracekit.rules.real_time import FAR, RealTime
 
 MILLION = 1_000_000
 

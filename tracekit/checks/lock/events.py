@@ -8,13 +8,13 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.timeline import Timeline
+from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import difference, isin
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import Facts
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

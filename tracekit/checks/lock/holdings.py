@@ -7,14 +7,14 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.checks.answers import NO, Answers, Bool, Int64
-from tracekit.checks.facts import Facts, spans
+from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.checks.lock.ends import Ends, leases
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, UNCLEAR, Events, Locks
-from tracekit.checks.real_time import RealTime
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.sets import difference, factorize, isin, order_by, unique
+from tracekit.rules.answers import NO, Answers
+from tracekit.rules.facts import Facts, spans
+from tracekit.rules.real_time import RealTime
 from tracekit.trace.schema import Kind
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import Facts, spans
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
-from tracekit.checks.recorded import missing_rows
-from tracekit.immutable import immutable
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import Facts, spans
+from tracekit.rules.gaps import missing_rows
 
 PAIRS = 5_000_000
 """How many pairs of holdings are compared at most; what would need more is not decided."""

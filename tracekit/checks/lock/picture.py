@@ -8,10 +8,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import isin, order_by
 from tracekit.checks.lock.events import SHARED, Locks
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.checks.real_time import FAR
-from tracekit.sets import isin, order_by
+from tracekit.rules.real_time import FAR
 
 SHOWN = 12
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import Facts
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.checks.lock.overlaps import granted_again, may_have_missed
-from tracekit.immutable import immutable
-from tracekit.sets import isin
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import Facts
 
 PAIRS = 5_000_000
 """How many pairs of releases and holdings are compared at most; what would need more is not decided."""

@@ -8,19 +8,19 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64, answer
-from tracekit.checks.facts import Facts, differing
+from tracekit.base.arrays import Int64, factorize
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count, duration
 from tracekit.checks.lock.events import EXCLUSIVE, EXTEND, Locks, acquires, releases
 from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_open
 from tracekit.checks.lock.returns import returns, rightful
-from tracekit.checks.rules import Finding, every, one, rule, together
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import factorize
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.trace.schema import Kind
-from tracekit.words import count, duration
 
 lock_rule = partial(rule, Locks)
 

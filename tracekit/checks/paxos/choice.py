@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64
+from tracekit.base.arrays import Int64, order_by
+from tracekit.base.immutable import immutable
 from tracekit.checks.paxos.steps import Acceptors, Steps
-from tracekit.immutable import immutable
-from tracekit.sets import order_by
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
 
 
 @immutable

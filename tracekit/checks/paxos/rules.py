@@ -8,16 +8,16 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64, answer, quorum, unless
-from tracekit.checks.facts import NOT_KNOWN, differing
+from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import listed
 from tracekit.checks.paxos.choice import choices
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
-from tracekit.checks.rules import Finding, every, one, rule
-from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import difference, isin, order_by, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, quorum, unless
+from tracekit.rules.facts import NOT_KNOWN, differing
+from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import listed
 
 paxos_rule = partial(rule, Paxos)
 BLOCK = 50_000

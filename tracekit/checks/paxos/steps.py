@@ -9,17 +9,16 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import NOT_KNOWN, Facts
-from tracekit.checks.past import Past
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count, listed
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.facts import NOT_KNOWN, Facts
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.past import Past
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 ALL = NOT_KNOWN
 """As an instance: all of them, as of one promise for a whole log."""

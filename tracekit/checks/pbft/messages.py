@@ -8,14 +8,14 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
-from tracekit.checks.facts import NOT_KNOWN, Facts, spans
-from tracekit.checks.recorded import not_recorded
-from tracekit.checks.table import Table
-from tracekit.checks.timeline import Timeline
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.facts import NOT_KNOWN, Facts, spans
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.table import Table
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 

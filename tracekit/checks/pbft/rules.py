@@ -6,14 +6,14 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64, answer, unless
-from tracekit.checks.facts import NOT_KNOWN, differing
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.words import both, count, listed
 from tracekit.checks.pbft.messages import Messages, Pbft
-from tracekit.checks.rules import Finding, every, never, one, rule, together
 from tracekit.results import Violation
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
+from tracekit.rules.facts import NOT_KNOWN, differing
+from tracekit.rules.rule import Finding, every, never, one, rule, together
 from tracekit.trace.schema import Kind
-from tracekit.words import both, count, listed
 
 pbft_rule = partial(rule, Pbft)
 MATCH = ("view", "sequence", "digest")

@@ -6,13 +6,13 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.words import count, listed
 from tracekit.checks.pbft.messages import Entries, Messages, Pbft
-from tracekit.checks.rules import Finding, every, never, rule, together
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by
+from tracekit.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.rules.rule import Finding, every, never, rule, together
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 UNKNOWN = "what it begins with is not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.checks.answers import NO, YES
+from tracekit.base.arrays import isin
+from tracekit.base.words import listed
 from tracekit.checks.raft.logs import SHORT
 from tracekit.checks.raft.state import Raft
 from tracekit.kernels.raft import DEPTH, TERM
-from tracekit.sets import isin
-from tracekit.words import listed
+from tracekit.rules.answers import NO, YES
 
 
 def damage_of(raft: Raft, at: int, entry: int) -> str:

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Bool, Int64, equal, unless
-from tracekit.checks.facts import Facts
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.raft import (
     AGREES,
@@ -30,7 +29,8 @@ from tracekit.kernels.raft import (
     TAKEN_FOR,
     TERM,
 )  # fmt: skip
-from tracekit.sets import unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, equal, unless
+from tracekit.rules.facts import Facts
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
@@ -203,7 +203,7 @@ class Logs:
     @cached_property
     def _deaf_from(self) -> Int64:
         """Shape (names,): the place from which on a process may have been sent entries that it does not record."""
-        return np.minimum(*(self.raft.deaf_from(name, f"{name}_response") for name in ENTRIES_CAME))
+        return np.minimum(*(self.raft.receipts_unrecorded_from(name, f"{name}_response") for name in ENTRIES_CAME))
 
     @cached_property
     def _blind_installs(self) -> Bool:

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
-from tracekit.checks.answers import MAYBE, NO, YES, Answers, Int64, answer, majority
-from tracekit.checks.facts import Facts
-from tracekit.checks.recorded import recorded
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import listed
 from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, majority
+from tracekit.rules.facts import Facts
+from tracekit.rules.fields import recorded
 from tracekit.trace.columns import Column
-from tracekit.words import listed
 
 if TYPE_CHECKING:
     from tracekit.checks.raft.state import Raft

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from tracekit.checks.raft.logs import FARTHEST, SHORT
-from tracekit.checks.table import Table
+from tracekit.rules.table import Table
 
 if TYPE_CHECKING:
     from tracekit.checks.raft.state import Raft

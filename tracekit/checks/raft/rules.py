@@ -12,20 +12,20 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import NO, YES, Int64, answer, equal, unless
-from tracekit.checks.facts import Facts, differing
+from tracekit.base.arrays import Int64, isin, order_by, union, unique
+from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.damage import damage_of
 from tracekit.checks.raft.logs import SHORT, Applied, Entries
 from tracekit.checks.raft.members import Configuration
 from tracekit.checks.raft.snapshots import committed_before, further, last_entries
 from tracekit.checks.raft.state import LEADER, STATE, Leaders, Raft, occurs
 from tracekit.checks.raft.votes import Votes, answered_votes, candidacies, may_have_voted
-from tracekit.checks.recorded import recorded
-from tracekit.checks.rules import Finding, every, one, rule
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by, union, unique
+from tracekit.rules.answers import NO, YES, answer, equal, unless
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.fields import recorded
+from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
-from tracekit.words import both, count, listed
 
 raft_rule = partial(rule, Raft, applies=occurs(STATE, "raft."))
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")

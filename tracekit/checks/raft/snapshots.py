@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.checks.answers import YES, Answers, Bool, Int64, answer, unless
-from tracekit.checks.facts import Facts
-from tracekit.immutable import immutable
+from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.immutable import immutable
 from tracekit.kernels.raft import DEPTH
-from tracekit.sets import isin, unique
+from tracekit.rules.answers import YES, Answers, answer, unless
+from tracekit.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:

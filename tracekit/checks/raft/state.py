@@ -8,20 +8,20 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Answers, Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.checks.past import Past
+from tracekit.base.arrays import Bool, Int64, isin, union
+from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import ENTRIES_CAME, Applied, Logs
 from tracekit.checks.raft.members import Members
 from tracekit.checks.raft.picture import logs_at, votes_in
 from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
 from tracekit.checks.raft.votes import Votes, recorded_votes
-from tracekit.checks.rules import Finding, every
-from tracekit.checks.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
 from tracekit.results import Violation
-from tracekit.sets import isin, union
+from tracekit.rules.answers import Answers
+from tracekit.rules.facts import Facts
+from tracekit.rules.past import Past
+from tracekit.rules.rule import Finding, every
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 NOBODY = NO_ROLE = -2

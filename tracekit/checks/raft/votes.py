@@ -6,10 +6,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts
-from tracekit.immutable import immutable
-from tracekit.sets import order_by
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable
+from tracekit.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:

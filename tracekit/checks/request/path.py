@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from tracekit.immutable import immutable_value
+from tracekit.base.immutable import immutable_value
 
 
 @immutable_value

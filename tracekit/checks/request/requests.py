@@ -7,7 +7,7 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64
 from tracekit.execution import Execution
 from tracekit.order.spans import Family, SpanKind, combined, span_rows, text_codes
 from tracekit.trace.columns import Column, numbers_of

@@ -9,15 +9,14 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.words import count, duration, listed
 from tracekit.checks.request.requests import Requests, spans_recorded
 from tracekit.checks.request.waterfall import waterfall
 from tracekit.execution import Execution, Options
 from tracekit.order.spans import combined, roots
-from tracekit.registry import check
 from tracekit.results import CheckResult, Violation
-from tracekit.sets import order_by
-from tracekit.words import count, duration, listed
+from tracekit.rules.check import check
 
 LISTED, KEPT = 3, 20
 """Kinds of things that a line names, and that the facts have; the others are counted."""

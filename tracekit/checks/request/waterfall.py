@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import numpy as np
 
+from tracekit.base.words import count, duration
 from tracekit.checks.request.path import Timed, critical_path
 from tracekit.checks.request.requests import Requests
 from tracekit.order.spans import SpanKind
 from tracekit.results import Violation
-from tracekit.words import count, duration
 
 SHOWN = 12
 """Spans that are shown; of more, those that took most time, and whoever caused them."""

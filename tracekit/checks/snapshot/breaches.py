@@ -7,13 +7,13 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64, answer, unless
-from tracekit.checks.rules import Finding, every
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.words import listed
 from tracekit.checks.snapshot.reading import EVENTS, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Notes, Pairs
 from tracekit.results import Violation
-from tracekit.sets import isin
-from tracekit.words import listed
+from tracekit.rules.answers import answer, unless
+from tracekit.rules.rule import Finding, every
 
 
 def forbid(

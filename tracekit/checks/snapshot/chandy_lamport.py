@@ -6,13 +6,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from tracekit.checks.rules import Finding, rule
+from tracekit.base.arrays import order_by
 from tracekit.checks.snapshot.breaches import forbid
 from tracekit.checks.snapshot.channel_states import as_recorded, listing
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels
-from tracekit.sets import order_by
+from tracekit.rules.rule import Finding, rule
 
 
 @rule(

@@ -8,12 +8,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.checks.answers import Bool
-from tracekit.checks.rules import Finding
+from tracekit.base.arrays import Bool, factorize, isin
 from tracekit.checks.snapshot.breaches import forbid
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Pairs
-from tracekit.sets import factorize, isin
+from tracekit.rules.rule import Finding
 
 
 def listing(s: Snapshots, c: Channels) -> Channels:

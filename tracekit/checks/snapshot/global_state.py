@@ -8,17 +8,17 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.checks.answers import Int64, answer, unless
-from tracekit.checks.facts import spans
-from tracekit.checks.rules import Finding, every, together
+from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.words import count, listed
 from tracekit.checks.snapshot.breaches import breach, forbid, snapshot_name
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
-from tracekit.sets import isin, order_by, unique
+from tracekit.rules.answers import answer, unless
+from tracekit.rules.facts import spans
+from tracekit.rules.rule import Finding, every, together
 from tracekit.trace.schema import Kind
-from tracekit.words import count, listed
 
 LONGEST = 3_000
 """Events in a certificate, at most."""

@@ -10,17 +10,16 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.rules import Finding, rule
+from tracekit.base.arrays import Bool, Int64, difference
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.checks.snapshot.breaches import forbid
 from tracekit.checks.snapshot.channel_states import as_recorded, listing
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.sets import difference
-from tracekit.words import count
+from tracekit.rules.rule import Finding, rule
 
 
 def _applies(execution: Execution) -> bool:

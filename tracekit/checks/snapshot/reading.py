@@ -10,16 +10,15 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import spans
-from tracekit.checks.recorded import not_recorded
+from tracekit.base.arrays import Bool, Int64, isin, union, unique
+from tracekit.base.words import count
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Messages, Notes, Pairs, Traffic
-from tracekit.checks.timeline import Timeline
 from tracekit.order.matching import Origin
-from tracekit.sets import isin, union, unique
+from tracekit.rules.facts import spans
+from tracekit.rules.fields import not_recorded
+from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
-from tracekit.words import count
 
 CROSSING = 2_000
 """Markers that a picture can tell from messages; of more, it shows no cut."""

@@ -6,10 +6,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from tracekit.checks.answers import Bool, Int64
-from tracekit.checks.facts import Facts, spans
-from tracekit.immutable import immutable
-from tracekit.sets import order_by
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable
+from tracekit.rules.facts import Facts, spans
 
 NEVER = 1 << 62
 """The place of an event that is not recorded: behind all others."""

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from tracekit.base.words import clean, count
 from tracekit.cli import analyze
 from tracekit.cli.text import status
-from tracekit.words import clean, count
 
 if TYPE_CHECKING:
     from tracekit.record.history import History

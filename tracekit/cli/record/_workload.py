@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from tracekit.base.words import clean
 from tracekit.cli.record._console import interruptible, narrator, run_analyze, showing_rates, tally
 from tracekit.cli.text import Seconds, spare_pandas, writable
 from tracekit.errors import TracekitError
 from tracekit.record.clients import without_passwords
 from tracekit.record.nemesis import FAULTS
 from tracekit.record.systems import System
-from tracekit.words import clean
 
 if TYPE_CHECKING:
     from tracekit.record.history import History

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 import click
 
+from tracekit.base.words import count
 from tracekit.cli.text import Seconds, read_one, status, writable
 from tracekit.errors import TracekitError
-from tracekit.words import count
 
 if TYPE_CHECKING:
     from tracekit.record.otlp import Receiver

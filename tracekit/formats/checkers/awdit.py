@@ -8,8 +8,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from tracekit.formats.checkers.sessions import Steps, Text, begins_with, integers, runs
+from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
-from tracekit.registry import Format
 from tracekit.trace.trace import Trace
 
 STEP = r"[rw][ \t]+\d{1,20}[ \t]+\d{1,20}"

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import numpy as np
 
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.formats.checkers.sessions import Steps, damaged, unpacked
+from tracekit.formats.format import Format
 from tracekit.formats.text import read_binary
-from tracekit.registry import Format
-from tracekit.sets import isin
-from tracekit.trace.columns import Column, Int64
+from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 INITIAL, ABSENT = 0xBEBEEBEE, 0xDEADBEEF
 """In place of the write that was read: the key had its initial value, or none."""

@@ -12,10 +12,12 @@ import orjson
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64
+from tracekit.base.words import shorten
 from tracekit.formats.checkers.sessions import Steps, Text, begins_with, column, damaged, integers, runs, unpacked
-from tracekit.formats.text import collector_paused, read_binary, read_bytes, shorten
-from tracekit.registry import Format
-from tracekit.trace.columns import Column, Int64
+from tracekit.formats.format import Format
+from tracekit.formats.text import collector_paused, read_binary, read_bytes
+from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
 
 NUMBER = r"\d{1,20}"

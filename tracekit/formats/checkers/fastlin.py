@@ -13,15 +13,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
-from tracekit.sets import isin, order_by
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
-
-Int64 = NDArray[np.int64]
 
 NAME = "fastlin"
 MODELS = {"queue": "queue", "stack": "stack", "priorityqueue": "priority-queue:order=max"}

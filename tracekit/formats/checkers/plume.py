@@ -10,11 +10,11 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import Int64, order_by
 from tracekit.formats.checkers.sessions import Steps, Text, begins_with, column, integers
+from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
-from tracekit.registry import Format
-from tracekit.sets import order_by
-from tracekit.trace.columns import Int64, numbers_of, texts_of
+from tracekit.trace.columns import numbers_of, texts_of
 from tracekit.trace.trace import Trace
 
 STEP = r"[rw]\((?: *-?\d{1,20} *,){3} *-?\d{1,20} *\)"

@@ -14,11 +14,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.errors import TracekitError
 from tracekit.formats.text import coded, constant, first_line
-from tracekit.immutable import immutable, immutable_value
 from tracekit.trace.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Bool, Column, Int64, ListColumn, from_arrow
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from tracekit.registry import Format
+from tracekit.formats.format import Format
 from tracekit.trace.trace import Trace
 
 LOG_LINE = rb'"caller": ?"(?:(?:embed|etcdmain|etcdserver|rafthttp|v3rpc|mvcc|raft)/\w+\.go:)|"local-member-id"'

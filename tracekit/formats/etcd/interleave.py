@@ -10,11 +10,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from tracekit.base.arrays import Int64, isin
 from tracekit.formats.etcd.server_log import Step
 from tracekit.formats.etcd.wal import Wal
 from tracekit.kernels.etcd_wal import ENTRY, STATE
-from tracekit.sets import isin
-from tracekit.trace.columns import Int64
 
 
 def records_before(steps: Sequence[Step], wal: Wal) -> Int64:

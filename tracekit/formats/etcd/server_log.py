@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
+from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, first_line, read_bytes
-from tracekit.immutable import immutable
 from tracekit.trace.trace import TORN, SetAsides
 
 ID, NUMBER = "[0-9a-f]{1,16}", "[0-9]{1,18}"

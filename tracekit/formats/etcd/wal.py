@@ -10,14 +10,14 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import Int64, factorize
+from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.formats.etcd import SEGMENT_START
 from tracekit.formats.text import coded, constant, first_line, read_binary, wrong_format
-from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
-from tracekit.sets import factorize
-from tracekit.trace.columns import AnyColumn, Column, Int64, ListColumn
+from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.trace import TORN, SetAside, SetAsides
 
 SECTOR = 512

@@ -20,17 +20,17 @@ from typing import Any
 
 import orjson
 
+from tracekit.base.words import count
 from tracekit.formats.etcd_raft.crashes import undone_lines
 from tracekit.formats.etcd_raft.events import Event, Message
 from tracekit.formats.etcd_raft.logs import Replay
 from tracekit.formats.etcd_raft.members import Configurations
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NO_EVENTS, NOT_AN_EVENT, TORN, Trace
-from tracekit.words import count
 
 NAME = "etcd-raft-trace"
 EXAMPLE = (

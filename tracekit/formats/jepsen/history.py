@@ -9,19 +9,17 @@ import re
 from pathlib import Path
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool
+from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import NULL, JsonColumn
 from tracekit.formats.jepsen.scan import REASONS, Maps, is_json, scan
 from tracekit.formats.jepsen.values import independent, paired, transactions, without
 from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.schema import FIELD, NEMESIS
 from tracekit.trace.trace import Trace
-
-Mask = NDArray[np.bool_]
 
 NAME = "jepsen-edn"
 EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3}"
@@ -45,14 +43,14 @@ class _Rows:
         self.lines = maps.lines()
         self.usable = np.ones(len(self.lines), np.bool_)
 
-    def set_aside(self, rows: Mask | list[int], reason: str) -> None:
+    def set_aside(self, rows: Bool | list[int], reason: str) -> None:
         chosen = np.zeros(len(self.usable), np.bool_)
         chosen[rows] = True
         found = np.flatnonzero(chosen & self.usable)
         self.usable[found] = False
         self.rejects.add_many(self.lines[found].tolist(), reason, lambda k: self.maps.text(int(found[k])))
 
-    def absent(self, column: str) -> Mask:
+    def absent(self, column: str) -> Bool:
         values = self.maps.columns.get(column)
         return np.ones(len(self.usable), np.bool_) if values is None else values.kind == NULL
 
@@ -123,7 +121,7 @@ def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[st
     return {**_others(maps), **columns}, inferred
 
 
-def _faults(maps: Maps, process: Column, invoke: Mask, usable: Mask) -> tuple[Mask, tuple[str, ...]]:
+def _faults(maps: Maps, process: Column, invoke: Bool, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
     """Rows of processes that are no clients. Jepsen's clients are numbered; others' histories may name theirs."""
     named = np.array([re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False])
     invokes = np.zeros(len(named), np.bool_)
@@ -145,7 +143,7 @@ def _others(maps: Maps) -> dict[str, AnyColumn]:
     return columns
 
 
-def _index(recorded: AnyColumn | None, usable: Mask) -> tuple[Column, tuple[str, ...]]:
+def _index(recorded: AnyColumn | None, usable: Bool) -> tuple[Column, tuple[str, ...]]:
     """The recorded place in the total order; the order of the file where an operation has none."""
     if isinstance(recorded, Column) and recorded.present[usable].all():
         return recorded, ()
@@ -153,13 +151,13 @@ def _index(recorded: AnyColumn | None, usable: Mask) -> tuple[Column, tuple[str,
     return Column(np.cumsum(usable) - 1), (f"real time: the order of the operations in the file{why}",)
 
 
-def _only(column: AnyColumn, rows: Mask) -> Column:
+def _only(column: AnyColumn, rows: Bool) -> Column:
     """A text column without its other rows' values."""
     assert isinstance(column, Column), "f is text"
     return Column(np.where(rows, column.values, -1), column.present & rows, column.texts)
 
 
-def _replaced(column: Column, rows: Mask, text: str) -> Column:
+def _replaced(column: Column, rows: Bool, text: str) -> Column:
     """A text column that says `text` in some rows."""
     if not rows.any():
         return column

@@ -7,14 +7,13 @@ from collections.abc import Callable
 
 import numpy as np
 import pyarrow as pa
-from numpy.typing import NDArray
 
-from tracekit.formats.text import as_int, coded
+from tracekit.base.arrays import Int64, factorize
+from tracekit.base.words import as_int
+from tracekit.formats.text import coded
 from tracekit.kernels.engine import Kernels
-from tracekit.sets import factorize
 from tracekit.trace.columns import Column
 
-Int64 = NDArray[np.int64]
 Bad = Callable[[int, str], object]
 """Told of a row whose value cannot be read, and why."""
 

@@ -6,23 +6,19 @@ import re
 from pathlib import Path
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
 from tracekit.formats.jepsen.scan import BYTES_OF_WORK, canonical_edn
 from tracekit.formats.jepsen.values import transactions
 from tracekit.formats.matches import find_all, set_aside_rest, texts_at
 from tracekit.formats.text import Rejects, coded, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.kernels.engine import kernels
-from tracekit.registry import Format
-from tracekit.sets import isin
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.schema import NEMESIS, REQUIRED
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
-
-Int64 = NDArray[np.int64]
-Mask = NDArray[np.bool_]
 
 NAME = "jepsen-log"
 EXAMPLE = "INFO  jepsen.util - 0\t:invoke\t:write\t3"
@@ -104,7 +100,7 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], Int64]:
     return columns | steps, np.array(sorted(bad), np.int64)
 
 
-def _behind(source: Source, value: Int64, error: Int64, failed: Mask) -> None:
+def _behind(source: Source, value: Int64, error: Int64, failed: Bool) -> None:
     """Where only blanks divide an operation's value from why it failed, the value is the first form; the error is any
     text."""
     ends = np.empty(len(value), np.int64)
@@ -117,23 +113,23 @@ def _behind(source: Source, value: Int64, error: Int64, failed: Mask) -> None:
         value[row, 1] = end
 
 
-def _begins_with_colon(data: bytes, spans: Int64) -> Mask:
+def _begins_with_colon(data: bytes, spans: Int64) -> Bool:
     """Whether each span is there, has a byte, and begins with a colon; the file may end before it does."""
     begin, end = spans.T
-    there: Mask = (begin >= 0) & (begin < end)
+    there: Bool = (begin >= 0) & (begin < end)
     there[there] = np.frombuffer(data, np.uint8)[begin[there]] == COLON
     return there
 
 
-def _of(spans: Int64, rows: Mask) -> Int64:
+def _of(spans: Int64, rows: Bool) -> Int64:
     return np.where(rows[:, None], spans, -1)
 
 
-def _only(column: Column, rows: Mask) -> Column:
+def _only(column: Column, rows: Bool) -> Column:
     return Column(np.where(rows, column.values, -1), column.present & rows, column.texts)
 
 
-def _with(column: Column, rows: Mask, text: str) -> Column:
+def _with(column: Column, rows: Bool, text: str) -> Column:
     texts = [*texts_of(column), text]
     return coded(texts, np.where(rows, len(texts) - 1, column.values))
 

@@ -9,15 +9,13 @@ from dataclasses import dataclass, field
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.formats import edn
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
 from tracekit.formats.text import offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
-
-Int64 = NDArray[np.int64]
 
 BYTES_OF_WORK = 4
 """Bytes that cost about as much as one event elsewhere."""

@@ -7,26 +7,23 @@ import re
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.formats.jepsen.json_columns import NULL, Bad, JsonColumn, Source
 from tracekit.formats.text import coded
-from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-
-Int64 = NDArray[np.int64]
-Mask = NDArray[np.bool_]
 
 NESTED = tuple(b"([{#")
 FIRST_STEP = re.compile(rb'[\[(]\s*\[\s*(?::[rw]|"[rw]")[\s,]')
 
 
-def without(spans: Int64, rows: Mask) -> Int64:
+def without(spans: Int64, rows: Bool) -> Int64:
     """The spans with those of some rows made absent."""
     kept = spans.copy()
     kept[rows] = -1
     return kept
 
 
-def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dict[str, AnyColumn], Mask]:
+def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dict[str, AnyColumn], Bool]:
     """Columns `txn` and `f` where values are lists of micro-operations ``[f key value]``, and which rows have them.
 
     Those are the values of operations with the `f` ``txn``; and those of operations without any `f`, where all of them
@@ -57,10 +54,10 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
     return {"txn": ListColumn(offsets, items, None if have.all() else have), "f": named_f}, have
 
 
-def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Mask:
+def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
     """The rows of `read` and `write`; none, unless the first of their values begins as a transaction does."""
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
-    rows: Mask = f.present & isin(f.values, codes)
+    rows: Bool = f.present & isin(f.values, codes)
     return rows & any(FIRST_STEP.match(source.data, at) for at in spans[rows & (spans[:, 0] >= 0), 0][:1].tolist())
 
 
@@ -75,7 +72,7 @@ def _micro_operations(source: Source, spans: Int64) -> tuple[Int64, Int64]:
 
 
 def independent(
-    source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Mask
+    source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool
 ) -> tuple[Int64, Int64, Int64] | None:
     """The spans of keys, of values, and of the new values of a cas ``[key old new]`` (whose old one is the value); None
     where the history is not one of jepsen.independent.
@@ -109,7 +106,7 @@ def independent(
     return (first, second, third) if (key.values[before] == key.values[after])[answered].all() else None
 
 
-def paired(values: Column, new: Column, both: Mask) -> Column:
+def paired(values: Column, new: Column, both: Bool) -> Column:
     """Values as canonical JSON, as ``[old,new]`` in the rows that have both."""
     if not both.any():
         return values

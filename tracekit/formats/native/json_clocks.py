@@ -12,13 +12,13 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.errors import TracekitError
 from tracekit.formats.native.json_values import ARROW
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
 from tracekit.trace.vectors import Entries
 
-Int64 = NDArray[np.int64]
 LISTS = ARROW["list<int64>"]
 
 

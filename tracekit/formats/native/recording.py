@@ -18,11 +18,11 @@ from typing import Any
 import numpy as np
 import orjson
 
+from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want
 from tracekit.formats.native.log_metadata import Metadata
 from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import as_log

@@ -16,10 +16,10 @@ import pyarrow.compute as pc
 import pyarrow.csv
 from numpy.typing import NDArray
 
+from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import TRANSACTION, Objects, Values
 from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
-from tracekit.registry import Format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.join import as_log

@@ -8,11 +8,11 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.words import count
 from tracekit.formats.edn import dumps
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
-from tracekit.words import count
 
 FEWEST, MOST, CELLS = 64, 1000, 1 << 26
 """The most frequent attributes become columns: as many as fit into CELLS, for each costs some bytes at every event."""

@@ -12,11 +12,11 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.formats.tracing.json_records import Records, read_records
 from tracekit.formats.tracing.spans import Spans, microseconds, no_spans
 from tracekit.order.spans import SpanKind
-from tracekit.registry import Format
 from tracekit.trace.trace import Trace
 
 NAME = "jaeger-json"

@@ -14,9 +14,10 @@ import numpy as np
 import orjson
 from numpy.typing import NDArray
 
+from tracekit.base.immutable import immutable
+from tracekit.base.words import SHOWN
 from tracekit.errors import TracekitError
-from tracekit.formats.text import BYTE_ORDER_MARKS, SHOWN, Rejects, as_utf8, read_bytes
-from tracekit.immutable import immutable
+from tracekit.formats.text import BYTE_ORDER_MARKS, Rejects, as_utf8, read_bytes
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 

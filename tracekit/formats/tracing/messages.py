@@ -12,12 +12,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64, isin
 from tracekit.formats.text import as_utf8
 from tracekit.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.fields import KEY, OWNER, START, STOP, name_hash
-from tracekit.order.spans import Int64
-from tracekit.sets import isin
 from tracekit.trace.columns import numbers_of
 
 

@@ -11,10 +11,10 @@ from typing import Any
 import numpy as np
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.formats.tracing.messages import Field, Messages, spread
 from tracekit.formats.tracing.spans import Spans
-from tracekit.order.spans import Int64, SpanKind
-from tracekit.sets import isin, order_by
+from tracekit.order.spans import SpanKind
 from tracekit.trace.columns import numbers_of
 
 TRACE, ID, PARENT, NAME = Field("traceId", 1), Field("spanId", 2), Field("parentSpanId", 4), Field("name", 5)

@@ -13,12 +13,12 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.formats.tracing.json_records import loads, read_batches
 from tracekit.formats.tracing.messages import JsonMessages
 from tracekit.formats.tracing.otlp import BATCH, add_spans, service_of
 from tracekit.formats.tracing.spans import Spans, no_spans
-from tracekit.registry import Format
 from tracekit.trace.trace import Trace
 
 NAME = "otlp-json"

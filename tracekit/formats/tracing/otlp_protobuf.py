@@ -16,12 +16,12 @@ from typing import IO, TYPE_CHECKING, Any
 
 import numpy as np
 
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.formats.tracing.json_records import open_stream, read_block
 from tracekit.formats.tracing.messages import Field, ProtobufMessages
 from tracekit.formats.tracing.otlp import BATCH, add_spans, service_of
 from tracekit.formats.tracing.spans import Spans, no_spans
-from tracekit.registry import Format
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:

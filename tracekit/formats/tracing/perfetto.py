@@ -14,19 +14,19 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, wrong_format
 from tracekit.formats.tracing.json_records import CUT, Records, open_stream, read_block, read_records
-from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
-from tracekit.order.spans import Int64, combined, ordinals, roots
-from tracekit.registry import Format
-from tracekit.sets import factorize, isin, order_by
+from tracekit.order.spans import combined, ordinals, roots
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import count
 
 NAME = "perfetto"
 EXAMPLE = '{"traceEvents":[{"ph":"X","name":"work","pid":1,"tid":1,"ts":10,"dur":5}]}'

@@ -6,8 +6,9 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64
 from tracekit.formats.tracing.attributes import PREFIX
-from tracekit.order.spans import Int64, SpanKind, span_rows
+from tracekit.order.spans import SpanKind, span_rows
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace

@@ -14,27 +14,23 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, coded, constant, first_line, wrong_format
 from tracekit.formats.tracing.attributes import Attributes
-from tracekit.immutable import immutable
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import Family, SpanKind
-from tracekit.sets import factorize, isin, order_by
 from tracekit.trace.assemble import assemble, file_order
 from tracekit.trace.columns import AnyColumn, Column, numbers_of
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.words import count
-
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 TEXTS, TIMES = ("trace", "id", "parent", "name", "error"), ("start", "end")
 CODES = ("kind", "failed", "place", "line")

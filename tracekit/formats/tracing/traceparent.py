@@ -16,17 +16,17 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.formats.logs.moments import nanoseconds
-from tracekit.formats.logs.rows import split_lines
-from tracekit.formats.logs.values import Values
+from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, coded, first_line, read_bytes, wrong_format
+from tracekit.formats.times import nanoseconds
 from tracekit.formats.tracing.span_table import cells
+from tracekit.formats.values import Values
+from tracekit.mappings.rows import split_lines
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
-from tracekit.order.spans import Int64, combined, text_codes
-from tracekit.registry import Format
-from tracekit.sets import isin, order_by
+from tracekit.order.spans import combined, text_codes
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column, from_arrow, numbers_of
 from tracekit.trace.run import Run

@@ -10,9 +10,9 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, first_line, read_bytes, wrong_format
 from tracekit.formats.zookeeper.ensemble import SERVER, as_fragment
-from tracekit.registry import Format
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 

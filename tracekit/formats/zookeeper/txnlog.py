@@ -14,18 +14,15 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bytes, Int64, factorize, isin
+from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, constant, first_line, read_binary, wrong_format
 from tracekit.formats.zookeeper.ensemble import DISK, as_fragment
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.zookeeper import FRAME, HEADER
-from tracekit.registry import Format
-from tracekit.sets import factorize, isin
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.trace import TORN, Trace
-
-Int64 = NDArray[np.int64]
-Bytes = NDArray[np.uint8]
 
 NAME = "zookeeper-txnlog"
 MAGIC, FILE_HEADER = b"ZKLG\0\0\0\2", 16

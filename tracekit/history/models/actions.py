@@ -5,13 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-import numpy as np
-from numpy.typing import NDArray
-
+from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
 from tracekit.history.models.values import Values
-from tracekit.immutable import immutable
-
-Int64 = NDArray[np.int64]
 
 ANY = -1
 """As a guard: every value fits. As an effect: the value stays."""

@@ -12,15 +12,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int64, factorize, unique
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
 from tracekit.history.models.values import ABSENT, Values, coded, frozen
 from tracekit.history.operations import Operations, Outcome
-from tracekit.sets import factorize, unique
-
-Int64 = NDArray[np.int64]
-Bool = NDArray[np.bool_]
 
 _REGISTER = {"read": "read", "get": "read", "write": "write", "put": "write"}
 

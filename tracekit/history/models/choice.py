@@ -10,6 +10,10 @@ from functools import cache, cached_property
 
 import numpy as np
 
+from tracekit.base.arrays import unique
+from tracekit.base.immutable import immutable_value
+from tracekit.base.plugins import installed
+from tracekit.base.words import listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.canonical import json_text
 from tracekit.history.models.assignments import ASSIGNMENTS
@@ -21,10 +25,6 @@ from tracekit.history.models.user import is_file, load, model_of
 from tracekit.history.models.values import coded, frozen
 from tracekit.history.models.workloads import WORKLOADS
 from tracekit.history.operations import Operations, Outcome
-from tracekit.immutable import immutable_value
-from tracekit.plugins import installed
-from tracekit.sets import unique
-from tracekit.words import listed
 
 MODELS: Mapping[str, Model] = {
     model.name: model for model in (*ASSIGNMENTS, *OBJECTS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
@@ -17,9 +18,6 @@ from tracekit.history.models.alarm import OutOfTime, alarmed
 from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specification
 from tracekit.history.models.values import ABSENT, Values, coded, only_itself, shown, written
 from tracekit.history.operations import Operations, Outcome
-from tracekit.sets import factorize, isin, order_by, unique
-
-Int64 = NDArray[np.int64]
 
 
 class States:

@@ -10,14 +10,11 @@ from typing import Any, NoReturn
 
 import numpy as np
 import orjson
-from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, factorize
+from tracekit.base.immutable import immutable
 from tracekit.history.operations import Operations
-from tracekit.immutable import immutable
-from tracekit.sets import factorize
 from tracekit.trace.columns import Column
-
-Int64 = NDArray[np.int64]
 
 ABSENT = 0
 """Code of the value that nobody wrote: nil, null, an absent key."""

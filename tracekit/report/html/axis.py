@@ -9,12 +9,11 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
 from tracekit.report.times import Times
-from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 
-Rows = NDArray[np.int64]
 ROUNDS = 40
 """How often moments are corrected by what messages say, before Lamport's timestamps decide alone."""
 

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows, order_by
+from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.report.html.axis import Numbering, Rows, last_recorded
+from tracekit.report.html.axis import Numbering, last_recorded
 from tracekit.report.html.packing import numbers, plain
-from tracekit.sets import order_by
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import vocabularies
 

@@ -11,21 +11,20 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.words import count
 from tracekit.consistency.session_history import applies
-from tracekit.consistency.staleness_measure import staleness_of
+from tracekit.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.clocks import Readings
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times
-from tracekit.sets import isin, order_by
 from tracekit.vocabulary import vocabularies
-from tracekit.words import count
 
 if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
-Int64 = NDArray[np.int64]
 
 MOST = 400
 """Points of one colour, and steps of one line."""

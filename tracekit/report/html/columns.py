@@ -12,12 +12,12 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.base.arrays import Rows, order_by
 from tracekit.execution import Execution
-from tracekit.report.html.axis import Numbering, Rows
+from tracekit.report.html.axis import Numbering
 from tracekit.report.html.packing import floats, numbers, plain, size, texts
 from tracekit.report.html.part import Part
 from tracekit.report.times import Times
-from tracekit.sets import order_by
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe

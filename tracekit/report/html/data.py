@@ -13,11 +13,11 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.base.immutable import immutable_value
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
-from tracekit.immutable import immutable_value
 from tracekit.order.matching import Origin
-from tracekit.registry import Check, checks
+from tracekit.registry import checks
 from tracekit.report.divergence import Divergence
 from tracekit.report.finding import sentences
 from tracekit.report.html.axis import Numbering
@@ -29,6 +29,7 @@ from tracekit.report.html.packing import plain, shorten, squeezed
 from tracekit.report.html.part import part_of
 from tracekit.report.terminal import causes_first, extent, measured
 from tracekit.results import CheckResult, Result, Verdict, Violation
+from tracekit.rules.check import Check
 from tracekit.trace.schema import Kind
 
 SIZE = 12_000_000

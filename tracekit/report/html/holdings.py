@@ -7,12 +7,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import isin
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.checks.real_time import FAR
 from tracekit.registry import checks
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
-from tracekit.sets import isin
+from tracekit.rules.real_time import FAR
 
 FINE = 1000
 """A lease runs out between two events, so its ends are given in so many parts of an event's number."""

@@ -17,9 +17,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.sets import factorize
+from tracekit.base.arrays import Int64, factorize
 
-Int64 = NDArray[np.int64]
 SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
 LONGEST_TEXT = 2_000

@@ -17,6 +17,7 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from tracekit.base.words import duration
 from tracekit.execution import Execution
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
@@ -25,7 +26,6 @@ from tracekit.report.html.scripts import page_script, static
 from tracekit.report.terminal import extent
 from tracekit.results import Result
 from tracekit.trace.output import unwritable, write_whole
-from tracekit.words import duration
 
 Runs = Sequence[tuple[Result, Execution]]
 PathLike = os.PathLike[str] | str

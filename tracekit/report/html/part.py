@@ -12,9 +12,10 @@ from collections.abc import Iterable
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Rows
+from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.immutable import immutable
-from tracekit.report.html.axis import Numbering, Rows
+from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import fault_rows, phase_changes
 from tracekit.report.times import Times
 

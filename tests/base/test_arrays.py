@@ -1,0 +1,44 @@
+"""Sorted arrays are the sets that Python's are."""
+
+from typing import Any
+from unittest.mock import patch
+
+import numpy as np
+from hypothesis import given
+from hypothesis import strategies as st
+from hypothesis.extra.numpy import arrays
+
+from tests.strategies import examples
+from tracekit.base import arrays as sets
+from tracekit.base.arrays import difference, union, unique
+
+NUMBERS = st.lists(st.integers(-3, 3) | st.sampled_from([-(2**63), 2**63 - 1]))
+
+
+@given(NUMBERS, NUMBERS)
+def test_against_sets(one: list[int], other: list[int]) -> None:
+    first, second = np.array(one, np.int64), np.array(other, np.int64)
+    assert unique(first).tolist() == sorted({*one})
+    assert union(first, second).tolist() == sorted({*one, *other})
+    assert difference(first, second).tolist() == sorted({*one} - {*other})
+
+
+def columns(n: int) -> st.SearchStrategy[Any]:
+    """Of every width, and with ranges on both sides of what can be packed."""
+    ranges = [st.integers(-3, 3), st.integers(0, 2**29), st.integers(0, 2**60), st.integers(2**63 - 4, 2**63 - 1)]
+    ranges += [st.integers(-(2**63), 4 - 2**63), st.sampled_from([-(2**63), 0, 2**63 - 1])]
+    return st.one_of(
+        *(arrays("i8", n, elements=numbers, fill=st.nothing()) for numbers in ranges),
+        *(arrays(kind, n, fill=st.nothing()) for kind in ("?", "i1", "i4", "u2")),
+    )
+
+
+@examples(300)
+@given(st.integers(0, 9).flatmap(lambda n: st.lists(columns(n), min_size=1, max_size=4)))
+def test_against_sorted_lists(keys: list[Any]) -> None:
+    rows, first, last = list(zip(*(key.tolist() for key in keys), strict=True)), keys[0].tolist(), keys[-1].tolist()
+    with patch.object(sets, "MANY", 1):
+        assert sets.order_by(*keys).tolist() == sorted(range(len(rows)), key=rows.__getitem__)
+        distinct, codes = sets.factorize(keys[0])
+        assert distinct.tolist() == sorted({*first}) and distinct[codes].tolist() == first
+        assert sets.isin(keys[0], keys[-1][1:]).tolist() == [value in last[1:] for value in first]

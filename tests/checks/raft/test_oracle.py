@@ -1,0 +1,129 @@
+"""Every Raft check against its brute-force definition, on runs with and without mistakes."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+from hypothesis import assume, given
+
+from tests.checks.raft.machine import PROCESSES, STEPS, Step, play
+from tests.oracle import raft as oracle
+from tests.strategies import examples
+from tracekit.execution import Execution, Options
+from tracekit.kernels import engine
+from tracekit.registry import checks
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.trace import Trace
+
+LOGS = frozenset(
+    f"raft.{name}" for name in
+    ("commit-quorum", "commit-stability", "leader-append-only", "leader-completeness", "truncate-on-conflict",
+     "vote-up-to-date")
+)  # fmt: skip
+"""Checks of what logs lack."""
+RAFT = [name for name in checks() if name.startswith("raft.")]
+
+
+def results(trace: Trace) -> dict[str, CheckResult]:
+    execution = Execution(trace)
+    return {
+        name: checks()[name].run(execution, Options())
+        if checks()[name].applies(execution) else CheckResult(applicable=False)
+        for name in RAFT
+    }  # fmt: skip
+
+
+def open_questions(run: oracle.Run) -> frozenset[str]:
+    """Checks that may be unknown: what looks lost, or not done, may as well not be recorded."""
+    lost = run.unanswered("raft.append_entries") or run.unanswered("raft.install_snapshot")
+    questions = LOGS if lost or run.exceeds_logs() else frozenset()
+    if oracle.leader_append_only(run):  # followers acknowledged what the leader had then
+        questions |= {"raft.commit-quorum"}
+    return questions | ({"raft.configuration-change", "raft.snapshot-safety"} if run.commits_silently() else set())
+
+
+def compare(trace: Trace) -> dict[str, CheckResult]:
+    found, run = results(trace), oracle.Run(trace)
+    assume(not run.unclear)
+    definitions = dict(oracle.COUNTED)
+    if "raft.apply_index" not in trace:
+        definitions["raft.state-machine-safety"] = oracle.committed_differ
+    undecided = open_questions(run)
+    for name, definition in definitions.items():
+        broken = definition(run)
+        if name in undecided and found[name].reasons:
+            assert found[name].violations_total <= len(broken), (name, broken)
+            continue
+        assert found[name].violations_total == len(broken), (name, broken)
+        assert broken or not found[name].reasons, (name, found[name].reasons)
+        told = found[name].violations
+        assert len(told) == min(len(broken), 20)
+    assert (found["raft.log-matching"].verdict is Verdict.VIOLATED) == oracle.log_matching(run)
+    return found
+
+
+@examples(150)
+@given(STEPS, PROCESSES)
+def test_definitions_where_rules_are_broken(steps: list[Step], processes: int) -> None:
+    compare(play(steps, processes, mistakes=True, sparse=False))
+
+
+@examples(100)
+@given(STEPS, PROCESSES)
+def test_definitions_where_rows_record_only_what_changed(steps: list[Step], processes: int) -> None:
+    compare(play(steps, processes, mistakes=True, sparse=True))
+
+
+@examples(100)
+@given(STEPS, PROCESSES)
+def test_committed_entries_stand_for_applications_that_were_not_recorded(steps: list[Step], processes: int) -> None:
+    trace = play(steps, processes, mistakes=True, sparse=False)
+    rest = {name: column for name, column in trace.columns.items() if not name.startswith("raft.apply")}
+    compare(replace(trace, columns=rest))
+
+
+@examples(100)
+@given(STEPS, PROCESSES)
+def test_silent_where_no_rule_is_broken(steps: list[Step], processes: int) -> None:
+    for name, result in compare(play(steps, processes, mistakes=False, sparse=False)).items():
+        assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
+
+
+@examples(80)
+@given(STEPS, PROCESSES)
+def test_a_witness_is_in_causal_order(steps: list[Step], processes: int) -> None:
+    trace = play(steps, processes, mistakes=True, sparse=False)
+    execution = Execution(trace)
+    for result in results(trace).values():
+        for violation in result.violations:
+            rows = [trace.find(event.event) for event in violation.events]
+            assert all(row is not None for row in rows)
+            for i, later in enumerate(rows):
+                assert not any(execution.happens_before.precedes(later, earlier) for earlier in rows[:i])
+            for edge in violation.edges:
+                assert execution.happens_before.precedes(trace.find(edge.start), trace.find(edge.end))
+
+
+@examples(40)
+@given(STEPS, PROCESSES)
+def test_compiled_kernels_say_the_same(steps: list[Step], processes: int) -> None:
+    trace = play(steps, processes, mistakes=True, sparse=False)
+    interpreted = results(trace)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(engine, "COMPILE_FROM", 0)
+        assert results(trace) == interpreted
+
+
+def test_the_machine_breaks_every_rule() -> None:
+    """The comparison means nothing for a property that the drawn runs never break."""
+    import random
+
+    broken: Counter[str] = Counter()
+    for seed in range(200):
+        draw = random.Random(seed)
+        steps = [tuple(draw.randrange(n) for n in (20, 4, 12, 8)) for _ in range(150)]
+        found = results(play(steps, 3 + seed % 2, mistakes=True, sparse=False))  # type: ignore[arg-type]
+        broken.update(name for name, result in found.items() if result.verdict is Verdict.VIOLATED)
+    assert set(broken) == set(RAFT), set(RAFT) - set(broken)

@@ -1,0 +1,40 @@
+"""The examples on the page of mappings: log, mapping, and the events that they make."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+import tracekit.pages
+from tracekit.formats.times import UNITS
+from tracekit.mappings.mapped import read_mapped
+from tracekit.mappings.mapping import OPERATION, OPTIONS, TOP, parse_mapping
+from tracekit.trace.schema import Kind
+from tracekit.vocabulary import describe
+
+PAGE = (Path(tracekit.pages.__file__).parent / "mapping.md").read_text("utf-8")
+EXAMPLES = re.findall(r"```(?:json|text|csv)\n(.*?)```\n```toml\n(.*?)```\n```events\n(.*?)```", PAGE, re.DOTALL)
+
+
+@pytest.mark.parametrize(("log", "mapping", "events"), EXAMPLES)
+def test_an_example_makes_its_events(tmp_path: Path, log: str, mapping: str, events: str) -> None:
+    (tmp_path / "some.log").write_text(log)
+    (tmp_path / "some.toml").write_text(mapping)
+    (trace,) = read_mapped(tmp_path / "some.log", tmp_path / "some.toml")
+    found = [f"{trace.event(r)} {describe(trace.fields(r), Kind(trace.kind[r]).label)}" for r in range(len(trace))]
+    assert found == events.splitlines()
+
+
+def test_every_option_is_on_the_page() -> None:
+    assert len(EXAMPLES) == PAGE.count("```events") == 8
+    for name in {*TOP, *OPTIONS, *OPERATION, *UNITS} - {"run", "text", "event"}:
+        assert f"`{name}`" in PAGE or f"[{name}]" in PAGE, name
+
+
+def test_ways_to_leave_lines_out() -> None:
+    (ways,) = re.findall(r"```toml\n(ignore = '\^.*?)```", PAGE, re.DOTALL)
+    for way in ways.splitlines():
+        mapping = parse_mapping(f'{way}\n[event]\nprocess = "a"\nkind = "b"', Path("x.toml"))
+        assert len(mapping.layout.filters) == 1

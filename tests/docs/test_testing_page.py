@@ -1,0 +1,42 @@
+"""docs/testing.md: every command that it shows works, here with numbers that take seconds."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.docs.test_docs import ROOT
+
+COMMANDS = re.findall(r"^    (python .*)$", (ROOT / "docs/testing.md").read_text(), re.MULTILINE)
+SMALLER = {
+    "python -m tests.search\n": "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n",
+    "tests/order -k TestAgainstAllCuts --examples 100000": "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' "
+    "--examples 2",
+    "--histories 100000": "--histories 30",
+    "--seeds 300": "--seeds 2 --operations 30",
+    "sweep all": "sweep lai-yang",
+    "tests.tour": "tests.tour snapshots",
+    "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
+    "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",
+}
+
+
+def test_the_page_shows_commands() -> None:
+    assert len(COMMANDS) >= 6
+    page = "\n".join(COMMANDS)
+    assert all(words in page for words in SMALLER), "what is made smaller here stands on the page"
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_a_command(command: str, tmp_path_factory: pytest.TempPathFactory) -> None:
+    for words, fewer in SMALLER.items():
+        command = f"{command}\n".replace(words, fewer).rstrip()
+    command = command.replace("> mutants.md", f"> {tmp_path_factory.mktemp('page')}/mutants.md")
+    env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
+    done = subprocess.run(["bash", "-c", command], cwd=ROOT, env=env, capture_output=True, text=True, timeout=280)
+    assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"

@@ -1,0 +1,76 @@
+"""A draft that guesses wrongly must ask, and must not lead to a wrong verdict."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from tests.mappings.drafts.test_first_attempt import (
+    calls,
+    drafted,
+    in_own_folder,  # noqa: F401
+    iso,
+    row,
+    run,
+)
+
+CORRECT, STALE = list(calls(stale=False)), list(calls(stale=True))
+ANONYMOUS = [row(op=c.f, key=c.key, value=c.value, ts=iso(c.end)) for c in CORRECT]
+TURNS = [(0, "a", "acquired"), (1, "b", "acquired"), (2, "a", "released"), (3, "b", "released")]
+
+MISREAD = {
+    "unsure.process": ANONYMOUS,
+    "unsure.key": [row(op=c.f, key="k", env=c.key, value=c.value, start=c.start, end=c.end) for c in CORRECT],
+    "unsure.outcome": ["op,value,start,end,rc", "put,1,1,2,0", "put,2,3,4,-5", "get,1,5,6,0", "get,1,7,8,0"],
+    "unsure.answer": [
+        row(op=c.f, key=c.key, value=c.value if c.writes else hex(c.value), start=c.start, end=c.end) for c in CORRECT
+    ],
+    "unsure.end": ["ts,op,value,took_ms", f"{iso(10)},put,1,5", f"{iso(100)},get,2,90", f"{iso(150)},put,2,5"],
+    "unsure.lock.name": [
+        row(ts=iso(9 * k + at), worker=f"{who}{k}", event=f"lock {did}", lock="l", mode=f"m{who}")
+        for k in range(2)
+        for at, who, did in TURNS
+    ],
+    "unsure.name": [
+        f"{iso(at)} [w{at // 2 % 2}] {did} lock cron"
+        for at, did in enumerate(["acquired", "yielded", "acquired", "released", "acquired", "released"])
+    ],
+    "unread.duration": [row(op=c.f, key=c.key, value=c.value, ts=iso(c.end), took=50_000) for c in STALE],
+    "unread.process": [f"{iso(0)} {name} becomes leader for term 1" for name in ("ash", "elm")],
+    "unread.kind": ["proc,event,peer,msg,L", "P0,send,P1,m1,5", "P1,recv,P0,m1,2"],
+}
+"""By the question that its draft asks: a correct run (unsure) or a faulty one (unread)."""
+
+
+@pytest.mark.parametrize("question", MISREAD)
+def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
+    command, alarm = f"analyze {drafted('log', MISREAD[question])}", question.startswith("unsure")
+    found = run(command)
+    assert "exit 3" in found and f"log.toml ({question})" in found and ("suspected:" in found) == alarm
+    mapping = Path("log.toml")
+    mapping.write_text(re.sub(r"(?m)^un(sure|read).*", "", mapping.read_text()))
+    assert f"exit {int(alarm)}" in run(command)
+
+
+def test_questions_survive_a_conversion() -> None:
+    run(f"convert {drafted('log', ANONYMOUS)} -o run.parquet")
+    assert "(unsure.process)" in run("analyze run.parquet")
+
+
+def test_a_file_is_one_client_only_if_the_mapping_says_so() -> None:
+    command, mapping = f"analyze {drafted('log', ANONYMOUS)}", Path("log.toml")
+    mapping.write_text(re.sub(r"(?m)^(unsure|process).*", "", mapping.read_text()))
+    assert "Is each file one client" in run(command)
+
+
+def test_keys_within_jepsens_values_need_no_question() -> None:
+    lines = [
+        row(process=0, type=kind, f=f, value=[key, None if (kind, f) == ("invoke", "read") else key + 7])
+        for f in ("write", "read")
+        for key in (1, 2)
+        for kind in ("invoke", "ok")
+    ]
+    assert "exit 0" in run(f"analyze {drafted('log', lines)}")
+    assert "unsure" not in Path("log.toml").read_text()

@@ -1,0 +1,77 @@
+"""The pytest plugin, loaded by its entry point in a project of its own, with all examples of docs/pytest.md."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import tracekit
+
+PAGE = (Path(__file__).parents[2] / "docs/pytest.md").read_text()
+
+UNUSED = """
+import sys
+
+def test_nothing_is_loaded():
+    assert {m for m in sys.modules if m.startswith(("tracekit", "numpy"))} == {"tracekit", "tracekit.pytest_plugin"}
+    import tracekit.base.words
+    assert "@pytest_ar" in globals() and "@pytest_ar" not in vars(tracekit.base.words)
+"""
+
+ENDINGS = """
+import pytest
+
+class Forgetful(dict):
+    def __setitem__(self, key, value): pass
+
+@pytest.fixture
+def store(recorder):
+    store = recorder.wrap(Forgetful())
+    store["x"] = 1
+    yield store
+    store.get("x")
+
+def test_late(store): pass
+def test_own_failure(store): assert store.get("x") == 1
+def test_skipped(store): pytest.skip()
+def test_idle(recorder): pass
+"""
+
+
+def run_pytest(folder: Path, **files: str) -> subprocess.CompletedProcess[str]:
+    for name, code in files.items():
+        (folder / f"{name}.py").write_text(code)
+    command = [sys.executable, "-m", "pytest", "-p", "tracekit", "--junitxml=out/junit.xml"]
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
+
+
+def test_a_project_that_does_not_use_it(tmp_path: Path) -> None:
+    done = run_pytest(tmp_path, test_unused=UNUSED)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_a_project_that_does(tmp_path: Path) -> None:
+    counter, *passing, cache = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+    mended = cache.replace("self.cache[key] = value", "self.cache[key] = self.disk.get(key)")
+    mended = mended.replace("derandomize=True", "derandomize=True, max_examples=15")
+    files = {"test_counter": counter, "test_cache": cache, "test_rest": "\n".join([*passing, mended, ENDINGS])}
+    done = run_pytest(tmp_path, **files)
+    assert "3 failed, 9 passed, 1 skipped, 2 errors" in done.stdout, done.stdout + done.stderr
+    for line in "".join(re.findall(r"```text\n(.*?)```", PAGE, re.DOTALL)).splitlines():
+        assert re.sub(r"^ +\d +|\.\.\.", "", line) in done.stdout
+    cases = ElementTree.parse(tmp_path / "out/junit.xml").iter("testcase")
+    told = {(case.attrib["name"], end.tag): end.text or "" for case in cases for end in case}
+    assert re.findall(r"state\.(\w+)\(", told["runTest", "failure"]) == ["get", "put", "tick", "get", "teardown"]
+    assert "main read nil from x" in told["test_own_failure", "failure"]
+    assert "nothing was recorded" in told["test_idle", "error"]
+    for case in ("test_counter", "failure"), ("runTest", "failure"), ("test_late", "error"):
+        report = Path(re.findall(r"HTML report: (.*)", told[case])[0])
+        assert report.parent == tmp_path / "out" and "consistency.linearizable" in report.read_text()
+        assert tracekit.analyze(report.with_suffix(".parquet")).verdict == "violated"
+    assert len(list(tmp_path.glob("out/*.html"))) == 3  # none of the examples on the way to the smallest

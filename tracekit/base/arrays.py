@@ -1,0 +1,112 @@
+"""Sets and orders of integers, by sorting.
+
+NumPy has these functions, but since version 2.3 it finds distinct values with a hash table. For a million different
+ones that takes about a second, some fifty times as long as sorting them.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+Bool = NDArray[np.bool_]
+Bytes = NDArray[np.uint8]
+Int8 = NDArray[np.int8]
+Int32 = NDArray[np.int32]
+Int64 = NDArray[np.int64]
+Rows = NDArray[np.int64]
+"""Row numbers in a trace."""
+
+FEW = 4
+"""So many values are best compared one by one."""
+MANY = 2048
+"""From so many values on it pays to look at their range first."""
+
+
+def unique(values: ArrayLike) -> NDArray[Any]:
+    """The distinct values, ascending. O(n log n)."""
+    ordered = np.sort(values, axis=None)
+    return np.concatenate([ordered[:1], ordered[1:][ordered[1:] != ordered[:-1]]])
+
+
+def union(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
+    """The distinct values of both, ascending. O(n log n)."""
+    return unique(np.append(first, second))
+
+
+def difference(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
+    """The distinct values of the first that are not in the second, ascending. O(n log n)."""
+    return np.setdiff1d(unique(first), unique(second), assume_unique=True)
+
+
+def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
+    """Which values are among some others. O(n log m); O(n + m) where those lie close together."""
+    values, among = np.asarray(values), np.ravel(among)
+    if len(among) <= FEW:
+        found = np.zeros(values.shape, np.bool_)
+        for one in among.tolist():
+            found |= values == one
+        return found
+    if values.dtype.kind != "i" or among.dtype.kind != "i":
+        return np.isin(values, among)
+    if int(among.max()) - int(among.min()) < 4 * (values.size + len(among)):
+        return np.isin(values, among)  # by a table
+    distinct, codes = factorize(values.ravel())  # a binary search is quick only for values that come in order
+    among = np.sort(among)
+    there: NDArray[np.bool_] = among[np.searchsorted(among[:-1], distinct)] == distinct
+    return there[codes].reshape(values.shape)
+
+
+def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
+    """The distinct values, ascending, and the place of each value in them. O(n log n); O(n) if they lie close."""
+    values = np.asarray(values)
+    if values.size < MANY or values.ndim != 1 or values.dtype.kind != "i":
+        return np.unique(values, return_inverse=True)
+    low, high = int(values.min()), int(values.max())
+    if high - low < 4 * len(values):
+        offsets, used = np.subtract(values, low, dtype=np.int64), np.zeros(high - low + 1, np.bool_)
+        used[offsets] = True
+        return (np.flatnonzero(used) + low).astype(values.dtype), (np.cumsum(used) - 1)[offsets]
+    order, codes = order_by(values), np.empty(len(values), np.int64)
+    ordered = values[order]
+    new = np.append(True, ordered[1:] != ordered[:-1])
+    codes[order] = np.cumsum(new) - 1
+    return ordered[new], codes
+
+
+def inverse_permutation(order: NDArray[np.integer[Any]]) -> Int64:
+    """The position of each of 0..n-1 in `order`, which holds each of them once. O(n)."""
+    positions = np.empty(len(order), np.int64)
+    positions[order] = np.arange(len(order))
+    return positions
+
+
+def order_by(*keys: ArrayLike) -> NDArray[np.int64]:
+    """The positions in the order of the first key, then of the second, and so on; equal ones stay in order. O(n log n).
+
+    NumPy sorts values with vector instructions, several times faster than it finds their order. So the keys and the
+    position are packed into one integer, where they fit.
+    """
+    columns = [np.asarray(key) for key in keys]
+    n = len(columns[0])
+    if n < MANY or any(column.dtype.kind not in "bi" or column.ndim != 1 for column in columns):
+        return np.lexsort(columns[::-1])
+    lows = [int(column.min()) for column in columns]
+    widths = [(int(column.max()) - low).bit_length() for column, low in zip(columns, lows, strict=True)]
+    shift = bits = n.bit_length()
+    if bits + sum(widths) > 63:
+        if len(columns) == 1:
+            return np.argsort(columns[0], kind="stable")
+        order = order_by(*columns[1:])
+        return order[order_by(columns[0][order])]
+    packed = np.arange(n, dtype=np.int64)
+    for column, low, width in zip(columns[::-1], lows[::-1], widths[::-1], strict=True):
+        if width:
+            packed |= np.subtract(column, low, dtype=np.int64) << shift
+            shift += width
+    if (packed[1:] < packed[:-1]).any():
+        packed.sort()
+    packed &= (1 << bits) - 1
+    return packed

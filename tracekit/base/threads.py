@@ -1,0 +1,70 @@
+"""Work for the other processors: Arrow and compiled kernels release the interpreter's lock."""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from math import inf
+from typing import Generic, TypeVar
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+
+class Task(Generic[R]):
+    """A call in a thread that the process does not wait for as it ends, unlike those of `concurrent.futures`."""
+
+    def __init__(self, call: Callable[[], R]) -> None:
+        self._error: BaseException | None = None
+        self._thread = threading.Thread(target=self._run, args=(call,), daemon=True)
+        self._thread.start()
+
+    def _run(self, call: Callable[[], R]) -> None:
+        try:
+            self._result = call()
+        except BaseException as error:
+            self._error = error
+
+    def result(self, processor_s: float = inf) -> R:
+        """What the call returns or raises.
+
+        Raises TimeoutError once this process has worked for so long, however busy the machine is. The call goes on.
+        """
+        deadline = time.process_time() + processor_s
+        while self._thread.is_alive():
+            if time.process_time() > deadline:
+                raise TimeoutError
+            self._thread.join(0.1)
+        if self._error:
+            raise self._error
+        return self._result
+
+
+def prefetch(items: Iterator[T]) -> Iterator[T]:
+    """The same items, none of which is None. The next one is made in a thread while the caller works on this one."""
+    from concurrent.futures import ThreadPoolExecutor  # it ends before the caller closes what the items come from
+
+    with ThreadPoolExecutor(1) as pool:
+        coming = pool.submit(next, items, None)
+        while (item := coming.result()) is not None:
+            coming = pool.submit(next, items, None)
+            yield item
+
+
+def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
+    """The function of each item, on all processors."""
+    if len(items) < 2:
+        return list(map(function, items))
+    processors = threading.Semaphore(min(os.cpu_count() or 1, 8))
+
+    def work(item: T) -> R:
+        try:
+            return function(item)
+        finally:
+            processors.release()
+
+    tasks = [Task(partial(work, item)) for item in items if processors.acquire()]
+    return [task.result() for task in tasks]

@@ -1,0 +1,119 @@
+"""Phrases that messages have in common (lists, plurals, times), and text from traces made safe to show."""
+
+from __future__ import annotations
+
+import json
+import re
+import textwrap
+import unicodedata
+from collections.abc import Container, Sequence
+from typing import Any
+
+SHOWN = 120
+"""Characters of an unreadable line that a message quotes."""
+UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
+
+
+def listed(names: Sequence[str], last: str = "and") -> str:
+    """``n1, n2 and n3``; last: what stands before the last one."""
+    if not names:
+        return "nobody"
+    return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {last} {names[-1]}"
+
+
+def both(names: Sequence[str]) -> str:
+    """Of two: ``n1 and n2``; of one twice: ``n1, at two times,``."""
+    return f"{names[0]} and {names[1]}" if names[0] != names[1] else f"{names[0]}, at two times,"
+
+
+def with_subjects(text: str, processes: Container[str]) -> str:
+    """Says what a number is where it begins a sentence and names a process: ``Process 5``, ``Processes 1 and 2``."""
+
+    def subject(found: re.Match[str]) -> str:
+        return f"{'Processes' if found[2] else 'Process'} {found[0]}" if found[1] in processes else found[0]
+
+    return re.sub(r"(?:^|(?<=\. ))(\d+)(?=,? |'s )((?:, \S+)* and )?", subject, text)
+
+
+def plural(unit: str) -> str:
+    """``commits``, ``log entries``, ``processes``."""
+    if unit.endswith("y") and unit[-2] not in "aeiou":
+        return f"{unit[:-1]}ies"
+    return f"{unit}es" if unit.endswith(("s", "x", "ch")) else f"{unit}s"
+
+
+def count(number: int, unit: str) -> str:
+    """``1 commit``, ``3 commits``, ``2,000 log entries``; unit: the singular."""
+    return f"{number:,} {unit if number == 1 else plural(unit)}"
+
+
+def duration(ns: int) -> str:
+    """A time as people read it: ``19 ns``, ``4.2 µs``, ``340 ms``, ``1,234 s``."""
+    unit, size = next(
+        ((u, s) for u, s in (("ns", 1), ("µs", 10**3), ("ms", 10**6)) if abs(ns) < 1000 * s), ("s", 10**9)
+    )
+    return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
+
+
+def clock_reading(ns: int) -> str:
+    """What a clock shows, with every digit, since two readings may differ in the last: ``20 ms``, ``1.2310004 s``."""
+    unit, digits = next(((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0))
+    whole, part = divmod(abs(ns), 10**digits)
+    return "-" * (ns < 0) + f"{whole:,}.{part:0{digits}}".rstrip("0").rstrip(".") + f" {unit}"
+
+
+def parse_duration(text: str) -> float:
+    """``60s``, ``10m`` or ``5ms`` in seconds. Raises ValueError, which says what to write instead."""
+    number = text.rstrip("numsh")
+    try:
+        seconds = float(number) * UNITS[text[len(number) :]]
+    except (ValueError, KeyError):
+        seconds = -1.0
+    if not 0 <= seconds < 1e9:
+        units = f": {number}ms, {number}s or {number}m" if number == text else "; write 60s, 10m or 5ms"
+        raise ValueError(f"{text!r} {'has no unit' if number == text else 'is no duration'}{units}")
+    return seconds
+
+
+def shorten(text: str, width: int = SHOWN) -> str:
+    """The text, cut to `width` characters with an ellipsis."""
+    return text if len(text) <= width else text[: width - 1] + "…"
+
+
+def as_int(text: str | None) -> int | None:
+    """The integer that canonical JSON text spells, or None if it is not one or does not fit in 64 bits."""
+    if text is None or len(text) > 20 or not text.isascii() or not text.removeprefix("-").isdecimal():
+        return None
+    number = int(text)
+    return number if -(2**63) <= number < 2**63 else None
+
+
+def clean(text: str, lines: bool = False) -> str:
+    """Text from a trace, safe for a terminal: control and format characters (escapes, bidi marks) stand as codes.
+
+    lines: whether the text may span lines; else a line feed stands as its code as well, so that no name fakes a line.
+    """
+    return "".join(_visible(c) if c != "\n" or not lines else c for c in text)
+
+
+def _visible(character: str) -> str:
+    category = unicodedata.category(character)
+    hidden = category[0] == "C" or category in ("Zl", "Zp")
+    return character.encode("unicode_escape").decode() if hidden else character
+
+
+def as_json(value: Any) -> str:
+    """Indented JSON for people and programs; control and format characters stand as codes, as in `clean`."""
+    return clean_json(json.dumps(value, ensure_ascii=False, indent=1))
+
+
+def clean_json(text: str) -> str:
+    """The same JSON, with control and format characters as codes."""
+    if text.isprintable():
+        return text
+    return "".join(c if c.isprintable() or c in "\n\r\t" else json.dumps(c)[1:-1] for c in text)
+
+
+def wrapped(text: str, width: int) -> list[str]:
+    """Lines of at most `width`, 20 or more; a longer word stands alone."""
+    return textwrap.wrap(text, max(width, 20), break_long_words=False, break_on_hyphens=False) or [""]

@@ -1,0 +1,119 @@
+"""The check `consistency.sequential`: one order for everybody that keeps each session's own."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import order_by
+from tracekit.base.words import count, listed
+from tracekit.consistency.causal.certificate import omitted
+from tracekit.consistency.causal.order import ALL, Chains, chains_with_clocks
+from tracekit.consistency.causal.saturation import saturate
+from tracekit.consistency.causal.sequential_search import Outcome, search
+from tracekit.consistency.causal.witness import Story
+from tracekit.consistency.session_history import DISTINCT, LISTED, Found, SessionHistory, session_check
+from tracekit.execution import Budget, Options
+from tracekit.results import Violation
+
+SHOWN = 5
+"""Operations that a sentence names."""
+
+
+@session_check("consistency.sequential", "orders that must hold", search=True, repeated=True)
+def sequential(history: SessionHistory, options: Options) -> Found:
+    """One order of all operations keeps each client's own and explains each read."""
+    if len(history.thin_air()):
+        return Found(method="values that nobody wrote")
+    chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))
+    if large := chains.too_large():
+        return Found(reasons=(large,))
+    budget = Budget(options.budget_s)
+    # What must hold is worth half of the budget: the search may find an order with less of it.
+    half = Budget(options.budget_s / 2)
+    saturated = saturate(chains, chains.readers, ALL, chains.branches, half, total=True)
+    if saturated.cyclic:
+        why = "no single order of all operations fits that"
+        story = Story(chains, saturated.edges)
+        return Found((partial(story.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1)
+    outcome = search(chains, saturated, budget)
+    method = f"orders that must hold; then {'a search' if outcome.states else 'one order, without going back'}"
+    if outcome.found and _torn(chains, outcome):
+        why = "in the order that was found, other writes come between what a compare-and-set read and what it wrote"
+        return Found(reasons=(why,), method=method)
+    if outcome.found:
+        return Found(method=method, certificate=_certificate(chains, outcome))
+    if outcome.exhausted:
+        return Found((partial(_exhausted, chains, outcome),), 1, method=method)
+    facts = {
+        "states": outcome.states, "longest": outcome.longest, "rounds": saturated.rounds,
+        "stopped_at": _stopped(chains, outcome),
+    }  # fmt: skip
+    reasons, tried = (_given_up(chains, outcome),), _advice(history, outcome, options)
+    return Found(reasons=reasons, tried=tried, method=method, facts=facts)
+
+
+def _torn(chains: Chains, outcome: Outcome) -> bool:
+    """Whether the key of a compare-and-set was written between its read and its write."""
+    order, sessions = chains.entry[outcome.order], chains.history.sessions
+    order = order[order_by(sessions.key[order])]
+    writes = np.zeros(len(sessions), np.int64)
+    writes[order] = np.cumsum(sessions.write[order])
+    swaps = np.flatnonzero(np.diff(sessions.operation) == 0)
+    return bool((writes[swaps + 1] != writes[swaps] + 1).any())
+
+
+def _certificate(chains: Chains, outcome: Outcome) -> dict[str, Any]:
+    order = chains.operation[outcome.order]
+    return omitted("sequence", len(order)) or {
+        "kind": "sequence",
+        "order": [chains.history.event(operation) for operation in order],
+    }
+
+
+def _exhausted(chains: Chains, outcome: Outcome) -> Violation:
+    """Every order was tried: shown is where the longest beginning of one ended."""
+    history, stopped = chains.history, chains.operation[list(outcome.stopped)]
+    text = (
+        "No single order of all operations fits what was read: every one was excluded. The longest has "
+        f"{outcome.longest} of {count(len(chains.entry), 'operation')}; none of these can come next: "
+        f"{listed([history.name(o) for o in stopped[:SHOWN]])}."
+    )
+    *others, last = stopped[:LISTED].tolist()
+    facts = {"states": outcome.states, "longest": outcome.longest}
+    return history.violation("no-sequential-order", text, last, others, (), facts)
+
+
+def _given_up(chains: Chains, outcome: Outcome) -> str:
+    """``the budget ended after 5 states of 90 operations of 3 sessions at 2 keys: ...``"""
+    history, sessions = chains.history, chains.history.sessions
+    sizes = listed([count(len(sessions), "operation"), count(sessions.count, "client"),
+                    count(len(sessions.names), "key")])  # fmt: skip
+    waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:SHOWN]])
+    return (
+        f"{outcome.reason} after {outcome.steps:,} steps ({sizes}): the longest order found has "
+        f"{count(outcome.longest, 'operation')}; none of these can come next: {waiting}"
+    )
+
+
+def _stopped(chains: Chains, outcome: Outcome) -> list[dict[str, Any]]:
+    """The operations that the longest order left next, with their keys."""
+    names = chains.history.sessions.names
+    return [
+        {"event": chains.history.event(chains.operation[u]), "key": names[int(chains.nodes[u, 1])]}
+        for u in outcome.stopped[:LISTED]
+    ]
+
+
+def _advice(history: SessionHistory, outcome: Outcome, options: Options) -> tuple[str, ...]:
+    tried = []
+    if "budget" in outcome.reason:
+        tried.append(f"--check consistency.sequential --budget {max(10 * options.budget_s, 600):g}s")
+    if history.ambiguity:
+        tried.append(DISTINCT)
+    if history.sessions.open.any():
+        tried.append("let clients retry or read back what was not answered")
+    tried.append("--check consistency.causal: weaker, and decided in seconds")
+    return tuple(tried)

@@ -1,0 +1,115 @@
+"""Strong eventual consistency: who was delivered the same updates is in the same state."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.words import count
+from tracekit.execution import Execution
+from tracekit.results import Violation
+from tracekit.rules.facts import Facts, differing
+from tracekit.rules.rule import Finding, one, rule
+from tracekit.rules.timeline import Timeline, splitmix64
+from tracekit.trace.schema import Kind
+
+DELIVER, STATE, RESET = "replica.deliver", "replica.state", "replica.reset"
+SHOWN = 3
+"""Updates that a sentence names."""
+
+
+@immutable
+class Deliveries(Facts):
+    """Updates that a replica applied; life: the place at which it began, or was last reset."""
+
+    update: Int64
+    life: Int64
+
+
+@immutable
+class States(Facts):
+    """Recorded states; delivered: a number for the set of updates before, the same for the same ones."""
+
+    digest: Int64
+    delivered: Int64
+    life: Int64
+
+
+class Replicas(Timeline):
+    """What replicas were delivered, and their states.
+
+    Attributes
+    ----------
+    deliveries: each update once a life.
+    """
+
+    def __init__(self, execution: Execution) -> None:
+        super().__init__(execution)
+        update, digest, places = self.values("replica.update"), self.values("replica.digest"), np.arange(len(self.rows))
+        life = np.maximum.accumulate(np.where(self.first | self.named(RESET), places, 0))
+        delivered = self.named(DELIVER)
+        at = places[delivered & (update >= 0)]
+        self.deliveries = Deliveries(at, update[at], life[at]).first("life", "update").by("at")
+        # Sums of a number drawn for each update: two sets have the same one in one of 2^64 runs.
+        drawn = splitmix64(int(update.max(initial=0)) + 1)
+        added = np.zeros(len(places), np.int64)
+        added[self.deliveries.at] = drawn[self.deliveries.update]
+        total = np.append(0, np.cumsum(added))
+        late = [name for name, c in self.trace.run.coverage.items() if not c.get("start", True)]
+        unknown = isin(
+            self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
+        )
+        states = self.named(STATE)
+        if len(unique(digest[states & (digest >= 0) & (total[:-1] == total[life])])) > 1:
+            # States differ before any update: a replica that records no delivery may have applied some.
+            unknown |= ~self.shows(delivered)[self.process]
+        self.unclear = places[states & (unknown | (digest < 0))]
+        at = places[states & ~unknown & (digest >= 0)]
+        self.states = States(at, digest[at], total[at] - total[life[at]], life[at])
+
+    def updates(self, state: States) -> list[str]:
+        """The names of those delivered before one state."""
+        before = (self.deliveries.life == state.life) & (self.deliveries.at < state.at)
+        return [str(self.value("replica.update", at)) for at in self.deliveries[before].at]
+
+
+def _nothing_else(execution: Execution) -> bool:
+    """Whether only updates and states are recorded: then this is the question."""
+    trace = execution.trace
+    return trace.names <= {DELIVER, STATE, RESET} and bool(trace.is_kind(Kind.INTERNAL).all())
+
+
+@rule(
+    Replicas, "consistency.strong-eventual", "compared state", "replica.update", "replica.digest", domain="replica",
+    applies=lambda execution: bool(execution.trace.named(STATE).any()), measured=True, method="states by delivered set",
+    decides=_nothing_else,
+)  # fmt: skip
+def strong_eventual(replicas: Replicas) -> Finding:
+    """Replicas to which the same updates were delivered are in the same state."""
+
+    def describe(states: States) -> Violation:
+        _, pair = differing(replicas.in_file_order(states), "digest")
+        first, second = (replicas.name(at) for at in pair.at)
+        updates = sorted(replicas.updates(pair[:1]))
+        named = ", ".join(updates[:SHOWN]) + (", ..." if len(updates) > SHOWN else "")
+        had = f"the same {count(len(updates), 'update')} ({named})" if updates else "no updates"
+        digests = " and ".join(str(replicas.value("replica.digest", at)) for at in pair.at)
+        text = (
+            f"{first} and {second} had {had} delivered and are in different states: {digests}."
+            if first != second
+            else f"{first} had {had} delivered at two moments, but was in different states: {digests}."
+        )
+        facts = {"updates": len(updates), "replicas": sorted({first, second})}
+        return replicas.violation(
+            "states-differ", text, [(at, replicas.text(at)) for at in pair.at], facts, rivals=pair.at
+        )
+
+    sizes = np.diff(replicas.states.per("delivered").bounds)
+    compared = int(sizes[sizes > 1].sum())
+    alone = "no two of the recorded states had the same updates delivered, so nothing was compared"
+    return one(
+        "digest", per=("delivered",), of=replicas.states, describe=describe, examined=compared,
+        undecided=replicas.unclear, why="its digest, or an update that was delivered before, is not recorded",
+        reasons=() if compared or len(replicas.unclear) else (alone,), facts={"deliveries": len(replicas.deliveries)},
+    )  # fmt: skip

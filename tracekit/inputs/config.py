@@ -1,0 +1,244 @@
+"""``tracekit.toml``, or ``[tool.tracekit]`` in ``pyproject.toml``: settings for a project, and by path."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field
+from functools import reduce
+from pathlib import Path
+from typing import Any
+
+from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.words import parse_duration
+from tracekit.errors import TracekitError, nearest
+from tracekit.history.models.user import is_file
+from tracekit.inputs.paths import matches, relative
+from tracekit.inputs.reading import validate_format
+from tracekit.inputs.settings import Settings, overlay
+from tracekit.trace.run import Run
+
+REQUIREMENTS = ("check", "never", "inevitable", "monitor")
+LISTS = (*REQUIREMENTS, "from")
+FLAGS = ("all", "complete", "join")
+DURATIONS = ("budget", "settle", "skew")
+KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "model")
+ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
+CHANNELS = ("fifo", "reliable")
+BOUNDS = ("delay_ns", "drift_ppm", "gst_ns", "settle_ns", "skew_ns", "staleness_ns", "staleness_versions")
+
+
+@immutable
+class Section:
+    """Settings for the files that `paths` match: as fields of `Settings`, and as the user wrote them."""
+
+    paths: tuple[str, ...]
+    values: Mapping[str, Any]
+    written: Mapping[str, Any]
+
+
+@immutable_value
+class Config:
+    """The sections of a file, of which later ones win; `given` on the command line wins over all."""
+
+    path: Path = Path("tracekit.toml")
+    sections: tuple[Section, ...] = ()
+    baseline: str | None = None
+    given: Mapping[str, Any] = field(default_factory=dict)
+
+    def settings(self, *files: str) -> Settings:
+        """The settings of a file, or of the run in several files: what is required of one is required of the run."""
+        return Settings(**self._merge(files, lambda section: section.values) | dict(self.given))
+
+    def describe(self, *files: str) -> tuple[str, ...]:
+        """What the file sets for a run, as a phrase among its assumptions; nothing if it sets nothing."""
+        written = self._merge(files, lambda section: section.written)
+        used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
+        return (f"{self.path} sets {', '.join(used)}",) if used else ()
+
+    def joined_by(self, file: str) -> Section | None:
+        """The section that says whether this file is joined with others, unless the command line does."""
+        deciding = [section for section in self._matching([file]) if "join" in section.values]
+        return deciding[-1] if deciding and "join" not in self.given else None
+
+    def _matching(self, files: Sequence[str]) -> list[Section]:
+        return [s for s in self.sections if any(matches(file, s.paths, self.path.parent) for file in files)]
+
+    def _merge(self, files: Sequence[str], part: Callable[[Section], Mapping[str, Any]]) -> dict[str, Any]:
+        def merged(some: Sequence[str]) -> dict[str, Any]:
+            return reduce(overlay, map(part, self._matching(some)), {})
+
+        values, each = merged(files), [merged([file]) for file in files]
+        for key in values.keys() & REQUIREMENTS:
+            values[key] = tuple(dict.fromkeys(item for one in each for item in one.get(key, ())))
+        return values
+
+
+def find_config() -> Config:
+    """The nearest settings in or above the current folder, within its repository. Raises as `read_config`."""
+    for folder in (Path.cwd(), *Path.cwd().parents):
+        own, shared = (Path(relative(folder / name)) for name in ("tracekit.toml", "pyproject.toml"))
+        with suppress(OSError):  # a folder above may be somebody else's
+            if own.is_file():
+                return read_config(own, trusted=False)
+            if shared.is_file() and re.search(rb"(?m)^[\s\[]*tool\.tracekit[\].\s]", shared.read_bytes()):
+                return read_config(shared, trusted=False)
+            if (folder / ".git").exists():
+                break
+    return Config()
+
+
+def read_config(path: Path, trusted: bool = True) -> Config:
+    """Reads and validates a whole file. trusted: the user named it, so the code that it names may run.
+
+    Raises
+    ------
+    TracekitError: TK340 for what is no TOML, TK341 for a wrong key or value, TK342 for code that is not trusted.
+    """
+    import tomllib
+
+    try:
+        text = path.read_text("utf-8-sig")
+        table = tomllib.loads(text)
+    except (OSError, ValueError) as error:
+        found = error.strerror if isinstance(error, OSError) else str(error)
+        hint = "correct the file, or do without it: --no-config"
+        raise TracekitError("TK340", "the settings cannot be read", at=str(path), found=found, help=hint) from None
+    prefix = "tool.tracekit" if path.name == "pyproject.toml" else ""
+    for key in prefix.split(".") if prefix else ():
+        if not isinstance(table := table.get(key, ""), dict):
+            raise TracekitError("TK340", "the file has no settings", at=str(path), want="a table [tool.tracekit]")
+    return _Parser(path, text.split("\n"), trusted).config(table, prefix)
+
+
+def _field(key: str) -> str:
+    return "from_" if key == "from" else key
+
+
+@dataclass
+class _Parser:
+    path: Path
+    lines: list[str]
+    trusted: bool
+    start: int = 0
+    """Where the current section begins: tomllib keeps no positions, so keys are searched from there."""
+    monitors: tuple[str, ...] = ()
+
+    def config(self, table: dict[str, Any], prefix: str) -> Config:
+        self.start = min(self.find(rf"^\s*\[+{prefix}"), default=0) if prefix else 0
+        self.known(table, (*KEYS, "baseline", "overrides"))
+        header = f"{prefix}.overrides".lstrip(".")
+        overrides = table.pop("overrides", [])
+        if not isinstance(overrides, list) or not all(isinstance(one, dict) for one in overrides):
+            raise self.wrong("overrides", f"tables that each begin with [[{header}]]")
+        baseline = self.beside(self.text("baseline", table.pop("baseline"))) if "baseline" in table else None
+        sections = [self.section(("**",), table)]
+        starts = iter(self.find(rf"^\s*\[\[\s*{header}"))
+        for override in overrides:
+            self.start = next(starts, self.start)
+            self.known(override, (*KEYS, "paths"))
+            if not override.get("paths"):
+                want = 'paths = ["runs/*.jsonl"]'
+                raise TracekitError("TK341", "this section has no paths", at=self.at("overrides"), want=want)
+            sections.append(self.section(self.texts("paths", override.pop("paths")), override))
+        return Config(self.path, tuple(sections), baseline)
+
+    def section(self, paths: tuple[str, ...], table: dict[str, Any]) -> Section:
+        written = {key: self.texts(key, value) if key in LISTS else value for key, value in table.items()}
+        values = {_field(key): self.value(key, value) for key, value in written.items()}
+        self.monitors = values.get("monitor", self.monitors)
+        for key in sorted(values, key=lambda key: key != "monitor"):  # checks may name the monitors' rules
+            with self.located(key):
+                Settings(**{"monitor": self.monitors if key == "check" else (), key: values[key]}).validate()
+        return Section(paths, values, written)
+
+    def value(self, key: str, value: Any) -> Any:
+        if key == "assume":
+            return self.assumptions(value)
+        if key == "from":
+            return tuple(map(self.format, value))
+        if key in LISTS:
+            return tuple(self.code(key, name) for name in value) if key == "monitor" else value
+        if key in FLAGS:
+            if not isinstance(value, bool):
+                raise self.wrong(key, "true or false")
+            return value
+        if key in DURATIONS:
+            try:
+                return parse_duration(str(value))
+            except ValueError:
+                raise self.wrong(key, 'a duration with its unit: "5ms", "60s", "10m"') from None
+        if key == "causality" and value not in ("sessions", "messages", "both"):
+            raise self.wrong(key, '"sessions", "messages" or "both"')
+        text = self.text(key, value)
+        return self.code(key, text) if key == "model" and is_file(text) else text
+
+    def assumptions(self, facts: Any) -> Any:
+        if not isinstance(facts, dict):
+            raise self.wrong("assume", "a table: assume.channels.fifo = true")
+        self.known(facts, ASSUMPTIONS)
+        for key, value in facts.items():
+            try:
+                Run.from_json(json.dumps({key: value}), "")
+            except TracekitError as error:
+                raise self.wrong(key, error.want) from None
+            except TypeError:
+                raise self.wrong(key, "no dates or times") from None
+        self.known(facts.get("channels", {}), CHANNELS)
+        self.known(facts.get("bounds", {}), BOUNDS)
+        return facts
+
+    def format(self, name: str) -> str:
+        name = self.beside(name) if name.endswith(".toml") else name
+        with self.located("from"):
+            validate_format(name)
+        return name
+
+    def code(self, key: str, name: str) -> str:
+        if not self.trusted:  # the folder may be an archive of logs from a stranger
+            hint = f"if you trust it: --config {self.path}; else: --no-config"
+            raise TracekitError("TK342", "these settings would run Python code", at=self.at(key), help=hint)
+        return self.beside(name)
+
+    def beside(self, name: str) -> str:
+        return str(self.path.parent / name)
+
+    def text(self, key: str, value: Any) -> str:
+        if not isinstance(value, str) or not value:
+            raise self.wrong(key, "a name in quotes")
+        return value
+
+    def texts(self, key: str, value: Any) -> tuple[str, ...]:
+        items = value if isinstance(value, list) else [value]
+        if not all(isinstance(item, str) and item for item in items):
+            raise self.wrong(key, "a string, or a list of strings")
+        return tuple(items)
+
+    def known(self, table: Mapping[str, Any], keys: Collection[str]) -> None:
+        for key in table:
+            if key not in keys:
+                near = ["from"] if key.startswith(("mapping", "format")) else nearest(key, keys, 1)
+                hint = f"did you mean {near[0]}?" if near else None
+                want = ", ".join(sorted(keys))
+                raise TracekitError("TK341", f"there is no setting {key} here", at=self.at(key), want=want, help=hint)
+
+    def wrong(self, key: str, want: str | None) -> TracekitError:
+        return TracekitError("TK341", f"{key} has a wrong value", at=self.at(key), want=want)
+
+    @contextmanager
+    def located(self, key: str) -> Iterator[None]:
+        """Errors that speak of an option speak of the line instead."""
+        try:
+            yield
+        except TracekitError as error:
+            error.at = self.at(key) + (f"\n{error.at}" if error.at and not re.fullmatch(r"--\w+", error.at) else "")
+            raise
+
+    def at(self, key: str) -> str:
+        found = self.find(rf"""^([^#]*[\[.{{,])?\s*["']?{re.escape(key)}["']?\s*[=.\]]""")
+        return f"{self.path}, line {found[0] + 1}:  {self.lines[found[0]].strip()}" if found else str(self.path)
+
+    def find(self, pattern: str) -> list[int]:
+        return [k for k in range(self.start, len(self.lines)) if re.search(pattern, self.lines[k])]

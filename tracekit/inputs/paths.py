@@ -1,0 +1,97 @@
+"""Which files are meant by folders and globs."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+from collections.abc import Iterator, Sequence
+from fnmatch import fnmatchcase
+from functools import cache
+from pathlib import Path
+
+from tracekit.errors import TracekitError
+from tracekit.inputs.reading import STORED
+from tracekit.registry import formats
+
+NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
+OWN_OUTPUT = re.compile(
+    rb'[\s\[{]*("schema": "tracekit\.(result|baseline)|"\$schema": "[^"]*sarif|"check_name"|\]\s*$)'
+)
+
+
+def expand(argument: str) -> dict[str, bool]:
+    """The paths that an argument means; True for those that merely lie in a folder, and so may be no recordings.
+
+    Raises
+    ------
+    TracekitError: TK343 for a glob that matches nothing, or a folder that cannot be listed.
+    """
+    named = [argument]
+    if glob.escape(argument) != argument and not os.path.lexists(argument):
+        named = sorted(glob.glob(argument, recursive=True))  # noqa: PTH207 (Path.glob takes no absolute pattern)
+        if not named:
+            hint = "check that the step which records has run, and in this folder"
+            raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
+    found: dict[str, bool] = {}
+    for name in named:
+        inside = list(_walk(Path(name), set())) if Path(name).is_dir() else []
+        found |= {str(path): path.is_file() for path in inside} or {name: found.get(name, False)}
+    return found
+
+
+def _walk(folder: Path, seen: set[Path]) -> Iterator[Path]:
+    if folder.resolve() in seen:  # links such as Jepsen's store/latest, and loops
+        return
+    seen.add(folder.resolve())
+    try:
+        entries = sorted(folder.iterdir(), key=lambda entry: (entry.is_symlink(), entry.name))
+    except OSError as error:
+        raise TracekitError("TK343", "the folder cannot be listed", at=str(folder), found=error.strerror) from None
+    if any(known.can_read_folder(folder) for known in formats().values()):
+        yield folder
+        return
+    stored = [folder / name for name in STORED if folder / name in entries]
+    if len(stored) > 1 or (stored and folder / "results.edn" in entries):  # by Jepsen: the rest repeats the history
+        entries = stored[:1]
+    for entry in entries:
+        if entry.name.startswith("."):
+            continue
+        if entry.is_dir():
+            yield from _walk(entry, seen)
+        elif entry.is_file() and entry.suffix not in NEVER_RECORDINGS and not _is_own_output(entry):
+            yield entry
+
+
+def _is_own_output(path: Path) -> bool:
+    try:
+        with path.open("rb") as file:
+            return bool(OWN_OUTPUT.match(file.read(100)))
+    except OSError:  # the reader will say so
+        return False
+
+
+def relative(path: str | Path, root: str | Path = ".") -> str:
+    """The path as seen from a folder, with forward slashes."""
+    return Path(os.path.relpath(path, root)).as_posix()
+
+
+def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
+    """Whether a glob, seen from `root`, means the path or a folder above it. ``*`` stops at a slash, ``**`` not."""
+    here, folder = os.getcwd(), str(root)  # noqa: PTH109 (a large baseline asks a million times)
+    parts = _parts(here, ".", path, folder)
+    return any(_begins_with(parts, _parts(here, folder, pattern, folder)) for pattern in patterns)
+
+
+@cache
+def _parts(here: str, start: str, path: str, root: str) -> tuple[str, ...]:
+    """A path that begins at `start`, as seen from `root`; both folders are seen from `here`."""
+    return Path(relative(Path(here, start, path), Path(here, root))).parts
+
+
+def _begins_with(parts: Sequence[str], pattern: Sequence[str]) -> bool:
+    if not pattern:
+        return True
+    if pattern[0] == "**":
+        return any(_begins_with(parts[skipped:], pattern[1:]) for skipped in range(len(parts) + 1))
+    return bool(parts) and fnmatchcase(parts[0], pattern[0]) and _begins_with(parts[1:], pattern[1:])

@@ -1,0 +1,264 @@
+"""read_traces(): any file that holds executions, recognised by its content."""
+
+from __future__ import annotations
+
+import gzip
+import os
+import shlex
+import shutil
+import sys
+import tempfile
+import zlib
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import BinaryIO
+
+from tracekit.base.words import count
+from tracekit.errors import TracekitError, nearest
+from tracekit.formats.format import Format
+from tracekit.inputs.samples import find_sample
+from tracekit.registry import formats
+from tracekit.trace.parquet import MAGIC, Progress, read_parquet
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.trace import IGNORED, Trace
+
+HEAD, LONGEST_LINE = 1 << 16, 1 << 26
+UTF_16 = (b"\xff\xfe", b"\xfe\xff")
+NATIVE = "parquet"
+UNKNOWN = "unknown file format"
+EMPTY = "the file is empty"
+
+
+def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None = None) -> Trace:
+    """The one execution of a file.
+
+    Raises
+    ------
+    TracekitError: as `read_traces`; TK206 where the file holds several executions.
+    """
+    traces = read_traces(path, format)
+    if len(traces) != 1:
+        raise TracekitError(
+            "TK206",
+            "the file holds several executions",
+            at=str(path),
+            found=f"{len(traces)} executions",
+            help="tracekit.read_traces gives all of them",
+        )
+    return traces[0]
+
+
+def read_traces(
+    path: str | os.PathLike[str], format: str | Sequence[str] | None = None, progress: Progress | None = None
+) -> list[Trace]:
+    """Every execution of a file, in its order.
+
+    Parameters
+    ----------
+    path: a file; ``-`` for standard input, or a pipe; or a folder in which Jepsen stored a test; or, where there is no
+        such file, the name of a sample.
+    format: a name from ``tracekit list formats``, or a mapping file ``*.toml``; of several the one that leaves fewest
+        rows out; None: recognised by content.
+
+    Raises
+    ------
+    TracekitError: TK1xx for native files; TK201 where the content is of no known format, or of several; TK202 for an
+        unknown format name; TK2xx from a format's reader.
+    """
+    path = Path(path)
+    if str(path) == "-" or path.is_fifo():
+        return _piped(path, format)
+    if not path.exists():
+        sample = find_sample(str(path))
+        if sample is None:
+            raise TracekitError("TK101", "there is no such file", at=str(path), help=_near_files(path))
+        path = sample
+    if path.is_dir():
+        if owner := next((known for known in formats().values() if known.can_read_folder(path)), None):
+            return owner.read(path)
+        path = _history_in(path)
+    if format is not None and not isinstance(format, str):
+        if len(format) > 1:
+            return _best_reading(path, format, progress)
+        format = format[0] if format else None
+    try:
+        head = head_of(path)
+    except OSError as error:
+        raise TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror)) from None
+    if (format is None and head.startswith(MAGIC)) or format == NATIVE:
+        return [read_parquet(path, progress=progress)]
+    if format and format.endswith(".toml"):
+        from tracekit.mappings.mapped import read_mapped
+
+        found = read_mapped(path, Path(format))
+    else:
+        found = _named(format).read(path) if format else _recognised(path, head).read(path)
+    return [without_repetitions(trace) for trace in found]
+
+
+def read_span_files(paths: Sequence[str], formats: Sequence[str]) -> list[Trace]:
+    """The one execution in several files that a mapping with ``[spans]`` reads; nothing for any other format.
+
+    Raises
+    ------
+    TracekitError: as `read_traces`.
+    """
+    if len(paths) < 2 or len(formats) != 1 or not formats[0].endswith(".toml"):
+        return []
+    from tracekit.mappings.mapped import read_spans_with
+    from tracekit.mappings.mapping import load_mapping
+
+    mapping = load_mapping(Path(formats[0]))
+    return [read_spans_with(list(map(Path, paths)), mapping)] if mapping.layout.kind == "spans" else []
+
+
+def validate_format(name: str) -> None:
+    """Raises TracekitError TK2xx unless this is the name of a format, or of a mapping file without mistakes."""
+    if name.endswith(".toml"):
+        from tracekit.mappings.mapping import load_mapping
+
+        load_mapping(Path(name))
+    elif name != NATIVE:
+        _named(name)
+
+
+def _best_reading(path: Path, formats: Sequence[str], progress: Progress | None) -> list[Trace]:
+    """As the format reads it that sets fewest rows aside; of equals the one that finds most fields, then the first."""
+    for name in formats:  # a mistake in one of them is no reason to take another
+        validate_format(name)
+    readings: list[tuple[int, int, int, list[Trace]]] = []
+    refused: list[str] = []
+    for name in formats:
+        try:
+            traces = read_traces(path, name, progress)
+        except TracekitError as error:
+            refused.append(f"{name}: {error.summary}")
+        else:
+            aside = sum(n for trace in traces for why, n in trace.set_aside.counts.items() if why != IGNORED)
+            fields = sum(bool(column.present.any()) for trace in traces for column in trace.columns.values())
+            readings.append((aside, -fields, len(readings), traces))
+    if not readings:
+        raise TracekitError(
+            "TK201", "the file is of none of the formats that are named", at=str(path), found="\n".join(refused),
+            help="--from is given once for each kind of file",
+        )  # fmt: skip
+    return min(readings)[-1]
+
+
+def _piped(path: Path, format: str | Sequence[str] | None) -> list[Trace]:
+    """Readers go through a file twice, so a pipe's contents are kept in one for as long as that takes."""
+    name = "stdin" if str(path) == "-" else path.name
+    with tempfile.TemporaryDirectory(prefix="tracekit-") as folder:
+        copy = Path(folder, name)
+        with copy.open("wb") as file:
+            if str(path) == "-":
+                shutil.copyfileobj(sys.stdin.buffer, file)
+            else:
+                with path.open("rb") as stream:
+                    shutil.copyfileobj(stream, file)
+        return [replace(trace, path=name) for trace in read_traces(copy, format)]
+
+
+STORED = ("history.edn", "history.txt", "jepsen.log")
+"""Where Jepsen keeps a test's history, in the order of preference."""
+
+
+def _history_in(folder: Path) -> Path:
+    found = [folder / name for name in STORED if (folder / name).is_file()]
+    if not found:
+        raise TracekitError(
+            "TK101", "this is a folder without a history", at=str(folder), want=", ".join(STORED),
+            help="name the files: tracekit analyze FILE...",
+        )  # fmt: skip
+    return found[0]
+
+
+def head_of(path: Path) -> bytes:
+    """The first 64 KiB of a file and the rest of that line, of its contents where it is gzip; nothing where the gzip is
+    broken at once."""
+    with path.open("rb") as stream:
+        if stream.read(2) != b"\x1f\x8b":
+            stream.seek(0)
+            return _head(stream)
+    try:
+        with gzip.open(path) as contents:
+            return _head(contents)
+    except (OSError, EOFError, zlib.error):
+        return b""
+
+
+def _head(stream: BinaryIO | gzip.GzipFile) -> bytes:
+    head = stream.read(HEAD)
+    if head.startswith(UTF_16):
+        from tracekit.formats.text import as_utf8
+
+        return as_utf8(head)
+    return head if b"\n" in head else head + stream.readline(LONGEST_LINE)
+
+
+def _named(name: str) -> Format:
+    known = formats()
+    if name not in known:
+        near = nearest(name, [*known, NATIVE])
+        raise TracekitError(
+            "TK202",
+            f"no format is named {name}",
+            at="--from",
+            want=", ".join(near or [*known, NATIVE]),
+            help="tracekit list formats shows all of them",
+        )
+    return known[name]
+
+
+def _recognised(path: Path, head: bytes) -> Format:
+    if not head:
+        raise TracekitError("TK201", EMPTY, at=str(path), want="a trace")
+    # A file may be one line of many megabytes: all of it is looked at only if its beginning does not tell.
+    fitting = [f for f in formats().values() if f.can_read(path, head[:HEAD])]
+    if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
+        fitting = [f for f in formats().values() if f.can_read(path, head)]
+    fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
+    fitting = [f for f in fitting if not f.fallback] or fitting
+    if len(fitting) == 1:
+        return fitting[0]
+    if fitting:
+        raise TracekitError(
+            "TK201",
+            "the file may be of several formats",
+            at=str(path),
+            found=", ".join(f.name for f in fitting),
+            help=f"say which one: --from {fitting[0].name}",
+        )
+    from tracekit.formats.text import first_line
+
+    if b":type :invoke" in head and b":process" not in head:
+        raise TracekitError(
+            "TK201", "the operations of this Jepsen history have no :process", at=str(path), found=first_line(head),
+            help="add the client to each map, as in :process 0; it says which answer belongs to which call",
+        )  # fmt: skip
+    raise TracekitError("TK201", UNKNOWN, at=f"{path}, line 1:  {first_line(head)}", help=suggest_mapping([path]))
+
+
+def suggest_mapping(paths: Sequence[Path]) -> str:
+    """A mapping that fits files of one kind, where one can be drafted."""
+    from tracekit.mappings.drafts.infer import draft
+
+    try:
+        found = draft(paths)
+    except TracekitError:
+        return "tracekit list formats shows the known ones; tracekit explain mapping how to read any other log"
+    names, mapping = shlex.join(map(str, paths)), shlex.quote(str(paths[0].with_suffix(".toml")))
+    joined = " --join" if len(paths) > 1 and found.apart else ""
+    return (
+        f"it looks like {found.kind}. This mapping fits {found.understood:,} of {count(found.total, 'line')}:\n"
+        f"    tracekit convert {names} --infer > {mapping} && tracekit analyze {names}{joined} --from {mapping}"
+    )
+
+
+def _near_files(path: Path) -> str | None:
+    folder = path.parent
+    if not folder.is_dir():
+        return None
+    near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
+    return f"nearby: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}" if near else None

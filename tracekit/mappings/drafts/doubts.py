@@ -1,0 +1,277 @@
+"""Tests a draft against its own log, and writes a question at each line that the log does not bear out.
+
+A fault of the system touches a few lines. A wrong guess touches most of them, or leaves a pattern unexplained.
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from statistics import median
+from typing import NamedTuple
+
+import numpy as np
+
+from tracekit.base.words import clean
+from tracekit.formats.values import Values
+from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, rank, words
+from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, LogColumns, as_key, inline
+from tracekit.mappings.mapped import mapped_columns
+from tracekit.mappings.mapping import MappingFile
+from tracekit.mappings.statements import BOUNDS
+from tracekit.mappings.templates import MEANING
+
+Cells = Sequence[str | None]
+
+SAMPLE, STATES = 5000, 6
+BOTH = ("unsure", "unread")
+OTHER_END = {"start": "end", "end": "start"}
+CLIENT = re.compile(r"(?i)client|thread|worker|session|conn|proc|\b[cptw]\d")
+MEASURES = {"size", "bytes", "length", "len", "count", "attempt", "attempts", "retries", "ms", "us", "ns", "ttl"}
+OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term")
+"""What the rules of a protocol compare events by."""
+
+
+class Doubt(NamedTuple):
+    """sort: unsure, if a violation may be none; unread, if one may be missed. target: the line that it is about."""
+
+    sort: str
+    target: str
+    question: str
+
+
+def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list[str]:
+    """The lines of a draft, with each doubt above the line that it is about."""
+    lines, trial = list(lines), _Trial(mapping, log)
+    table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
+    doubts = {(doubt.sort, doubt.target): doubt for doubt in trial.doubts()}
+    for sort, target, question in doubts.values():
+        ends = (k for k, line in enumerate([*lines, ""]) if not line or line.startswith(f"{as_key(target)} ="))
+        lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(clean(question))}")
+    if doubts:
+        lines.insert(table, "# Answer each line `unsure` or `unread`, then delete it. It can make a verdict unknown.")
+    return lines
+
+
+def _follows(cells: Cells, rows: Sequence[int], *causes: Cells) -> bool:
+    """Whether rows that agree in some columns agree in another one too."""
+    pairs = {(tuple(cause[k] for cause in causes), cells[k]) for k in rows}
+    return len(pairs) == len(dict(pairs))
+
+
+class _Trial:
+    """The first rows of a log as a draft reads them.
+
+    of: the columns of the trace, as texts. spare: the columns of the log that the draft does not use.
+    """
+
+    def __init__(self, mapping: MappingFile, log: LogColumns) -> None:
+        self.mapping, self.log = mapping, log
+        wanted = [~log.present(None), *(log.table.column(path).matching(some) for path, some in log.only.items())]
+        wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
+        kept = np.flatnonzero(np.all(wanted, axis=0))
+        kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]  # of each file
+
+        def cells(values: Values) -> Cells:
+            return list(values.take(kept).texts().to_pylist())
+
+        columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
+        self.targets, self.rows = set(columns), range(len(kept))
+        self.of = defaultdict[str, Cells](lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()})
+        used = {*mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
+        used |= {path.partition("[")[0] for path in used}
+        self.spare = {path: cells(log.table.column(path)) for path in log.paths if path not in used}
+        self.is_anonymous = self.sources("process") == [log.file] and not log.log.any()
+
+    @property
+    def skips_values(self) -> bool:
+        """Whether the lines differ in something that the draft does not use."""
+        texts, meanings = [t.text for t in self.log.templates], {t.meaning for t in self.log.templates}
+        varies = any(len({*cells}) > 1 for path, cells in self.spare.items() if rank(path, "level") is None)
+        return varies or len(texts) > len(meanings) or any("{}" in text or "..." in text for text in texts)
+
+    def doubts(self) -> Iterator[Doubt]:
+        if "f" in self.targets:
+            yield from (
+                *self.clients(),
+                *self.times(),
+                *self.outcomes(),
+                *self.keys(),
+                *self.values(),
+                *self.statements(),
+            )
+        elif target := next((target for target in OBJECTS if self.events(target)), None):
+            yield from (*self.processes(), *self.scopes(target), *self.locks())
+        elif self.where("kind", "send", "receive") and not any(
+            "." in target or target in ("lamport", "vclock") for target in self.targets
+        ):
+            yield from self.messages()
+
+    def sources(self, target: str) -> list[str]:
+        return [path for source in self.mapping.sources if source.target == target for path in source.paths]
+
+    def where(self, target: str, *wanted: str) -> list[int]:
+        return [k for k, text in enumerate(self.of[target]) if text in wanted]
+
+    def events(self, target: str) -> list[int]:
+        """The rows that the rules about some objects examine."""
+        if target == "lock.name":
+            return self.where("name", "lock.grant", "lock.keep")
+        return [k for k in self.rows if self.of[target][k] is not None]
+
+    def succeeded(self, *calls: str) -> list[int]:
+        return [k for k in self.where("f", *calls) if (self.of["outcome"][k] or self.of["kind"][k] or "ok") == "ok"]
+
+    def value(self, row: int, part: str) -> str | None:
+        return self.of[part if self.mapping.operation else "value"][row]
+
+    @cached_property
+    def reads_from(self) -> list[tuple[int, int]]:
+        """Each read with the last write of its value in an earlier line, else the first in a later one."""
+        writes, found = defaultdict(list), []
+        for k in self.where("f", "write"):
+            writes[self.of["key"][k], self.value(k, "argument")].append(k)
+        for k in self.succeeded("read"):
+            value = self.value(k, "answer")
+            if value and (some := writes[self.of["key"][k], value]):
+                found.append((k, some[max(bisect(some, k) - 1, 0)]))
+        return found
+
+    def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Cells]]:
+        """The spare columns that divide some rows into groups, and name neither a server nor an amount."""
+        for path, cells in self.spare.items():
+            known = any(rank(path, role) is not None for role in ("duration", "time", "to", "from", "thread"))
+            server = words(path)[-1:] != ["id"] and rank(path, "process") is not None
+            known |= server or bool({*words(path)} & {*MEASURES, "node", "server", "replica"})
+            if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
+                yield path, cells
+
+    def clients(self) -> Iterator[Doubt]:
+        """Without starts or ids of calls, all depends on who makes one call at a time."""
+        if self.targets & {"start", "duration", "op", "transaction"} or not self.where("f", "read", "cas"):
+            return
+        who, begun = self.of["process"], self.where("kind", "invoke")
+        if begun:
+            if len(self.repeated("kind", self.rows, "invoke")) > max(2, len(begun) / 4):
+                yield Doubt("unsure", "process", "Calls of one process overlap. Which column is the client, or `op`?")
+            return
+        named = any(rank(path, "client") is not None for path in self.sources("process"))
+        if self.is_anonymous or not (named or all(CLIENT.search(name) for name in {*who} if name)):
+            yield Doubt("unsure", "process", "Does each process make one call at a time? If not, give a `duration`.")
+
+    def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
+        """The rows in which a process says a word for the second time in a row."""
+        before, found = dict[object, str | None](), []
+        for k in rows:
+            who = self.of["lock.holder"][k] or self.of["process"][k], self.of["lock.name"][k], self.of["lock.mode"][k]
+            found += [k] * (before.get(who) == self.of[target][k] == word)
+            before[who] = self.of[target][k]
+        return found
+
+    def times(self) -> Iterator[Doubt]:
+        """Calls that are too long excuse any answer; calls that are shifted make right answers look wrong."""
+        took = [int(text) for text in self.of["duration"] if text]
+        at = [int(text) for text in (*self.of["start"], *self.of["end"]) if text]
+        if min(len(took), len(at)) > STATES and median(took) > (max(at) - min(at)) / 2:
+            yield Doubt("unread", "duration", "Most calls last half of the run or longer. Are the units right?")
+        target = "start" if "start" in self.targets else "end"
+        # A logger stamps a line when the call ends. A table may hold either time; only a client's turns would tell.
+        named = any(rank(path, target) is not None for path in self.sources(target))
+        untested = self.mapping.layout.kind == "csv" and self.is_anonymous and not named
+        here, there = (self.reads_of_the_future(target, taken_as) for taken_as in (target, OTHER_END[target]))
+        if took and (untested or here > there):
+            yield Doubt(
+                "unsure", target, f"Is this time really the `{target}` of a call, or its `{OTHER_END[target]}`?"
+            )
+
+    def reads_of_the_future(self, target: str, taken_as: str) -> int:
+        """How many reads end before their write begins, if a line's time is taken as its start, or its end."""
+        at, took = ([int(text or 0) for text in self.of[name]] for name in (target, "duration"))
+        return sum(at[w] - at[r] > took[r if taken_as == "start" else w] for r, w in self.reads_from)
+
+    def statements(self) -> Iterator[Doubt]:
+        """A transaction is judged by all of its statements, and a row by one value."""
+        if "transaction" not in self.targets:
+            return
+        if len(self.log.table) > self.log.present(MEANING).sum():
+            for sort in BOTH:
+                yield Doubt(sort, "transaction", "Some lines have no meaning. Is one a statement, or its error?")
+        fields = self.spare.get("field", ())
+        if not _follows(fields, [k for k, field in enumerate(fields) if field], self.of["key"]):
+            yield Doubt("unsure", "key", "Statements use several fields of one row. Should the key `join` the `field`?")
+
+    def outcomes(self) -> Iterator[Doubt]:
+        """A spare column may mark the calls that failed: nobody reads such writes, and such reads show nothing."""
+        rows = self.succeeded(*filter(None, {*self.of["f"]}))
+        if (len(rows) + 1) * 2 < len(self.events("f")) - len(self.where("kind", "invoke")):
+            yield Doubt("unread", "outcome", "Most calls do not count as ok. Which words of the log mean success?")
+        effective = {k for pair in self.reads_from for k in pair}
+        for path, cells in self.dividers(rows):
+            states = {cells[k] for k in rows}
+            names = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
+            explained = any(_follows(cells, rows, self.of[target]) for target in ("f", "key", "process"))
+            if len(states) <= STATES and states - {cells[k] for k in effective} and not (names or explained):
+                yield Doubt("unsure", "outcome", f"Does `{path}` say whether a call took effect? Then map it.")
+
+    def keys(self) -> Iterator[Doubt]:
+        """A spare column is part of the key if reads see only writes that agree with them in it."""
+        rows = self.where("f", "read", "write")
+        for path, cells in self.dividers(rows):
+            alike = [cells[read] == cells[write] is not None for read, write in self.reads_from]
+            several = len({cells[read] for read, _ in self.reads_from}) > 1 or not alike
+            divides = several and all(cells[k] for k in rows) and not _follows(cells, rows, self.of["key"])
+            if divides and sum(alike) >= 0.9 * len(alike) and not _follows(cells, rows, self.of["f"]):
+                yield Doubt("unsure", "key", f"Is `{path}` the key, or part of it? Then map it; `join` takes several.")
+
+    def values(self) -> Iterator[Doubt]:
+        """Most reads of a register show what somebody wrote."""
+        target = "answer" if self.mapping.operation else "value"
+        odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
+        if odd and self.where("f", "write"):
+            yield Doubt("unsure", "f", f"Is the call `{min(odd)}` a read, a write, or to be ignored?")
+        if not self.where("f", "write") or self.where("f", "cas", "append", "inc", "add"):
+            return
+        reads = self.succeeded("read")
+        seen = {self.value(k, "answer") for k in reads}
+        written = {self.value(k, "argument") for k in self.where("f", "write")} - {None}
+        if len(seen - written - {None}) > max(2, len(seen) / 2) or (len(reads) > 3 and not seen & written):
+            for sort in BOTH:
+                yield Doubt(sort, target, "Most reads show nothing that was written. Which columns have the values?")
+
+    def processes(self) -> Iterator[Doubt]:
+        """One process alone agrees with itself, or seems to contradict itself if it stands for several."""
+        if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
+            for sort in BOTH:
+                yield Doubt(sort, "process", "Are all lines about one process? If not, which column says who acts?")
+
+    def scopes(self, target: str) -> Iterator[Doubt]:
+        """A spare column may say that events concern different objects, or did not happen."""
+        who = self.of["process"]
+        rows = self.where("raft.role", "leader") if target == "raft.term" else self.events(target)
+        for path, cells in self.dividers(rows):
+            explained = any(_follows(cells, rows, self.of[cause]) for cause in (target, "name"))
+            explained |= _follows(cells, rows, who) and _follows(who, rows, cells)  # another name of the process
+            if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
+                question = f"Do lines with another `{path}` mean another thing? Then map it, or select with `only`."
+                yield Doubt("unsure", target, question)
+
+    def locks(self) -> Iterator[Doubt]:
+        """Each holder gets a lock and gives it back, in turns. If not, a message may lack its meaning."""
+        if any("{lock}" in template.text for template in self.log.templates) and "lock.name" not in self.targets:
+            yield Doubt("unsure", "lock.name", "Only some templates name their lock. Is there more than one lock?")
+        if all(self.of["name"]):
+            return
+        rows = self.where("name", "lock.grant", "lock.release", "lock.expire")
+        if self.repeated("name", rows, "lock.grant") and "lock.lease_ns" not in self.targets:
+            yield Doubt("unsure", "name", "A process gets a lock twice in a row. Does another message release it?")
+        if self.repeated("name", rows, "lock.release") or len(self.where("name", "lock.release")) * 2 > len(rows):
+            yield Doubt("unread", "name", "A process releases a lock that it never got. Does another message grant it?")
+
+    def messages(self) -> Iterator[Doubt]:
+        """That messages arrive is seldom all that a log is about."""
+        if self.skips_values or self.where("kind", "internal"):
+            question = "Only sends and receives are checked. Are there clocks, or fields of a protocol? Map them."
+            yield Doubt("unread", "kind", question)

@@ -1,0 +1,338 @@
+"""Drafts a mapping from a log itself: how it is written, what its columns mean, and how much of it that understands."""
+
+from __future__ import annotations
+
+import csv
+import re
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import orjson
+import pyarrow as pa
+
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import clean, count, listed, shorten
+from tracekit.errors import TracekitError
+from tracekit.formats.text import BINARY, Rejects, collector_paused, first_line, read_bytes
+from tracekit.formats.values import Values
+from tracekit.mappings.drafts.doubts import with_doubts
+from tracekit.mappings.drafts.guesses import rank
+from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
+from tracekit.mappings.drafts.meanings import tables_of
+from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
+from tracekit.mappings.mapped import ALL_IGNORED, read_with
+from tracekit.mappings.mapping import Layout, parse_mapping
+from tracekit.mappings.rows import DELIMITERS, FILE, PAIRS, PATH, TITLE, Table, read_table, stem
+from tracekit.mappings.shipped import FORMATS
+from tracekit.mappings.templates import compile_template
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import IGNORED, Trace
+from tracekit.vocabulary import describe
+
+ENOUGH = 1 << 24
+LONG = 1 << 12
+"""Characters from which on a line is none that a log has, unless it is JSON; to look for words in it takes for ever."""
+SAMPLE, DEPTH, PATHS, SHOWN = 2000, 3, 120, 3
+RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
+"""What psql draws below the names of columns, and writes at the end."""
+NOTHING = ("null", "nil", "none", "None", "NULL", "-", "N/A", "undefined")
+"""Texts that stand for no value."""
+NO_CHECK = """\
+# No check can use this draft yet: tracekit did not recognise what the log is about.
+# Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
+
+
+@immutable_value
+class Draft:
+    """A mapping for a log.
+
+    Attributes
+    ----------
+    text: TOML, with comments that say what was found.
+    kind: what a line of the log is: ``one line an operation``.
+    understood, total: rows.
+    apart: whether each log has processes of its own, as those of one run have.
+    """
+
+    text: str
+    kind: str
+    understood: int
+    total: int
+    apart: bool
+
+
+def draft(paths: Sequence[Path]) -> Draft:
+    """A mapping for logs of one kind: one that ships with tracekit where that fits, else a new one.
+
+    Of large logs only the beginning is read.
+
+    Raises
+    ------
+    TracekitError: TK210 where no row can be understood as an event; TK1xx and TK2xx for a file that cannot be read.
+    """
+    with collector_paused():
+        logs = {path: _beginning(sys.stdin.buffer.read() if str(path) == "-" else read_bytes(path)) for path in paths}
+        if len(kinds := _grouped(logs)) > 1:
+            raise TracekitError(
+                "TK210", "one mapping cannot read logs of several kinds", at=str(kinds[1][0]),
+                found="; ".join(listed([path.name for path in kind]) for kind in kinds),
+                help="draft a mapping for each kind, then give --from once for each",
+            )  # fmt: skip
+        for known in FORMATS:
+            try:
+                found = _read(logs, known.example)
+            except TracekitError:
+                continue
+            if all(trace.set_aside.count * 100 < len(trace) for trace in found):
+                return _described(paths, found, known.example, f"a log for --from {known.name}")
+        body, kind = _drafted(list(logs), list(logs.values()))
+        try:
+            return _described(paths, _read(logs, body), body, kind)
+        except TracekitError as error:
+            raise _nothing(paths[0], error.summary) from None
+
+
+def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
+    """The logs that one mapping may read: those in JSON, those in text, and tables with the same columns."""
+    return _grouped({path: _beginning(read_bytes(path)) for path in paths})
+
+
+def _grouped(logs: Mapping[Path, bytes]) -> list[list[Path]]:
+    kinds: dict[tuple[str, ...], list[Path]] = {}
+    for path, data in logs.items():
+        if lines := [line.strip() for line in data[: 1 << 16].decode("utf-8", "replace").splitlines() if line.strip()]:
+            objects = sum(line.startswith(("{", "[{")) for line in lines) * 2 > len(lines)
+            kinds.setdefault(("JSON",) if objects else tuple(_header(lines)), []).append(path)
+    return list(kinds.values())
+
+
+def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
+    parsed = parse_mapping(mapping, Path("draft.toml"))
+    traces = []
+    for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
+        try:
+            traces.append(read_with(path, parsed, data))
+        except TracekitError as error:
+            if error.summary != ALL_IGNORED or not (traces or left):  # an idle process is no mistake
+                raise
+    return traces
+
+
+def _beginning(data: bytes) -> bytes:
+    """The first lines, as many as show what a log is; those that are no such lines are empty."""
+    lines = (data if len(data) <= ENOUGH else data[: max(data.rfind(b"\n", 0, ENOUGH), 0)]).split(b"\n")
+    return b"\n".join(line if len(line) <= LONG or _json(line) is not None else b"" for line in lines)
+
+
+def _nothing(path: Path, found: str) -> TracekitError:
+    return TracekitError(
+        "TK210", "no mapping could be drafted for the log", at=str(path), found=found,
+        want="rows that say who did what", help="tracekit explain mapping shows how to write one",
+    )  # fmt: skip
+
+
+def _described(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
+    """The mapping below comments that say what it makes of the logs."""
+    understood = sum(len(np.unique(line.values)) for trace in traces if (line := trace.get("line")) is not None)
+    missed = [aside for trace in traces for aside in trace.set_aside.first if aside.reason != IGNORED]
+    no_rows = {IGNORED, *(aside.reason for aside in missed if aside.field)}  # a field is missing, its row is there
+    total = understood + sum(
+        number for trace in traces for reason, number in trace.set_aside.counts.items() if reason not in no_rows
+    )
+    processes = [name for trace in traces for name in trace.processes]
+    apart = len(set(processes)) == len(processes)
+    names = listed([path.name for path in paths])
+    told = [f"Drafted from {names}: {kind}. Understood: {understood:,} of {count(total, 'line')}, such as"]
+    events = [
+        f"  {trace.source(row)}  {trace.event(row)} {_event(trace, row)}"
+        for trace in traces for row in range(min(len(trace), 200))
+    ]  # fmt: skip
+    told += sorted(events, key=lambda event: event.endswith(" internal"))[:SHOWN]
+    if missed:
+        told += [
+            "Not understood, such as",
+            *(f"  {aside.place}  {aside.reason}: {aside.text}" for aside in missed[:SHOWN]),
+        ]
+    return Draft("\n".join([*(f"# {clean(line)}" for line in told), "", body]), kind, understood, total, apart)
+
+
+def _event(trace: Trace, row: int) -> str:
+    """An event in words; else its fields."""
+    fields = trace.fields(row)
+    text = describe(fields, Kind(trace.kind[row]).label)
+    return (text == "internal" and " ".join(f"{k}={v}" for k, v in fields.items() if "." in k)) or text
+
+
+def _drafted(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:
+    """The mapping without its comments, and what a line of the logs is; by the first layout that a check can use."""
+    beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
+    some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
+    lines = [re.sub(r"\x1b\[[0-9;]*m", "", line) for line in some if line.strip()]
+    if not lines or first_line(logs[0]) == BINARY:
+        raise _nothing(files[0], first_line(logs[0]))
+    fallback = None
+    for written, paths in _layouts(files[0], lines):
+        found = _with_layout(files, logs, written, paths)
+        if found and found.answered:
+            return "\n".join([*found.lines, ""]), found.kind
+        fallback = fallback or found
+    if fallback is None:
+        raise _nothing(files[0], shorten(lines[0]))
+    return "\n".join([*fallback.lines, "", NO_CHECK, ""]), fallback.kind
+
+
+def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str]) -> Tables | None:
+    """The whole mapping, if the logs are written so."""
+    layout, rejects = _parsed(written), Rejects("")
+    if layout.kind == "csv" and not layout.columns:  # a table's header stands there once
+        logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
+    data = b"\n".join(logs)
+    table = read_table(data, layout, files[0], paths, rejects)
+    if not len(table):
+        return None
+    top = _without_nothing(table)
+    begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
+    of = np.searchsorted(begins, table.lines - 1, side="right") - 1
+    file = FILE if len(set(map(stem, files))) == len(files) else PATH
+    table.columns[file] = Values.of(of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files])
+    columns = [name for name in paths or table.names() if table.column(name).present.any()]
+    table.columns |= {name: _deduplicated(table.column(name)) for name in columns}
+    tables, log = tables_of(LogColumns(table, columns, of, file))
+    if layout.kind == "jsonl" and any(aside.text.lstrip()[:1] != "{" for aside in rejects.first):
+        top.append("ignore = '^\\s*[^{\\s]'    # lines that are no JSON")
+    elif log.ignore and not any(line.startswith("ignore") for line in written):
+        top.append(f"ignore = {inline(log.ignore)}    # these calls touch no key")
+    if rejects.counts and layout.kind == "text":
+        idle = "" if _are_chatter(data, log) else "# "
+        written = [*written[:-1], f"{idle}ignore = '.'    # lines that the pattern does not match are no events", ""]
+    if log.one_recorder:
+        top.append("one_recorder = true    # the lines are in the order of their events")
+    if only := {name: "*" if words == ["*"] else words for name, words in log.only.items()}:
+        top.append(f"only = {inline(only)}    # other lines are ignored")
+    lines = [*top, *([""] if top else []), *written, *tables.lines, *_unused(log, tables)]
+    with suppress(TracekitError):  # reading the log with the draft will report it
+        lines = with_doubts(lines, parse_mapping("\n".join(lines), Path("draft.toml")), log)
+    return replace(tables, lines=lines)
+
+
+def _deduplicated(values: Values) -> Values:
+    """With one code for equal numbers; readers save that work where most numbers differ."""
+    if isinstance(values.distinct, list) or values.is_text:
+        return values
+    encoded = values.distinct.take(pa.array(values.codes, mask=~values.present)).dictionary_encode()
+    return Values(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
+
+
+def _unused(log: LogColumns, tables: Tables) -> list[str]:
+    """Comments on the columns that vary and got no meaning: a key or a process among them changes the verdict."""
+    text = "\n".join(tables.lines)
+    left = [path for path in log.free() if inline(path) not in text and len(log.table.column(path).distinct) > 1]
+    seen = {path: ", ".join(shorten(value, 20) for value in log.table.column(path).labels[:SHOWN]) for path in left[:8]}
+    lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
+    return ["", "# Columns that got no meaning:", *lines] if lines else []
+
+
+def _are_chatter(data: bytes, log: LogColumns) -> bool:
+    """Whether no line that the pattern leaves out holds a message that means something."""
+    read = set(log.table.lines.tolist())
+    others = [line.decode("utf-8", "replace") for k, line in enumerate(data.split(b"\n"), 1) if k not in read]
+    anywhere = [compile_template(f"... {template.text}", template.meaning) for template in log.templates]
+    return bool(anywhere) and not any(t.expression.found_in(pa.array(others, pa.string())).any() for t in anywhere)
+
+
+def _without_nothing(table: Table) -> list[str]:
+    """Takes texts that stand for no value out of a table of texts, and says so."""
+    if table.typed:
+        return []
+    found = [text for text in NOTHING if any(text in table.column(name).labels for name in table.names())]
+    table.columns = {path: values.only(~values.among(found)) for path, values in table.columns.items()}
+    return [f"absent = {orjson.dumps(found).decode()}"] if found else []
+
+
+def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """How the log may be written, as TOML, and the paths of its columns where they may be nested."""
+    some = lines[:SAMPLE]
+    if lines[0].lstrip()[:1] in ("[", "{") or sum(line.lstrip()[:1] == "{" for line in some) * 2 > len(some):
+        texts = read_table("\n".join(lines).encode(), Layout("jsonl"), path, [], Rejects("")).texts[:SAMPLE].to_pylist()
+        objects = [row for text in texts if isinstance(row := _json(text), dict)]
+        if objects:
+            return [([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])]
+    if max(map(len, lines)) > LONG:
+        raise _nothing(path, shorten(lines[0]))
+    cells = [line for line in some if not re.search(RULED, line)]
+    for title in range(min(TITLE, len(cells) - 1)):
+        if names := _header(cells[title:]):
+            ruled = [f"ignore = '{RULED}'    # lines around the table", ""] * (len(cells) < len(some))
+            return [([*ruled, "[csv]", ""], names)]
+    found = _aligned(cells) + _without_header(cells)
+    for pattern in patterns_of(lines):
+        quotes = "'''" if "'" in pattern else "'"
+        groups = re.findall(r"\(\?<(\w+)>", pattern)
+        paths = [name for name in dict.fromkeys([*groups, *keys_of(some)]) if name != PAIRS] if PAIRS in groups else []
+        if pattern.endswith(JSON):
+            inner = (path for line in some for path in _paths({"json": line[line.find("{") :]}))
+            paths = [path for path in dict.fromkeys([*groups, *inner]) if path != "json"][:PATHS]
+        found.append((["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths))
+    return found
+
+
+def _aligned(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """The layout of a table with a header, and with spaces between its cells."""
+    names = lines[0].removeprefix("#").split() if lines else []
+    named = len(set(names)) == len(names) > 2 and all(re.fullmatch(r"[A-Za-z_]+", name) for name in names)
+    if not named or not all(len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]):
+        return []
+    header, cells = r"\s+".join(names), r"\s+".join(rf"(?<{name}>\S+)" for name in names)
+    return [([f"ignore = '{header}|{RULED}'    # the header", "", "[text]", rf"pattern = '^\s*{cells}'", ""], names)]
+
+
+def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """The layout of a table, if all lines have the same number of short cells."""
+    for delimiter in DELIMITERS:
+        rows = [[cell.strip() for cell in line.split(delimiter)] for line in lines]
+        alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
+        if alike and not any(re.search(" .* |=|: ", cell) for row in rows for cell in row):
+            names = columns_of(rows)
+            return [(["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""], names)]
+    return []
+
+
+def _parsed(written: Sequence[str]) -> Layout:
+    events = ["[event]", 'process = "x"', 'kind = "x"']
+    return parse_mapping("\n".join([*written, *events]), Path("draft.toml")).layout
+
+
+def _header(lines: Sequence[str]) -> list[str]:
+    """The names of columns, if the first line has some and most others have as many cells."""
+    if re.search(r"\d\d", lines[0]):
+        return []
+    rows = list(csv.reader(lines, delimiter=max(DELIMITERS, key=lines[0].count), skipinitialspace=True))
+    names = [name.strip() for name in rows[0] if name.strip()]
+    named = len(set(names)) == len(names) > 1 and all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names)
+    return names if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows) else []
+
+
+def _json(text: str | bytes) -> Any:
+    try:
+        return orjson.loads(text)
+    except orjson.JSONDecodeError:
+        return None
+
+
+def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:
+    """The columns of an object, also of one within a text. Numbers by process or by account are one column."""
+    for name, written in row.items():
+        value = _json(written) if isinstance(written, str) and written.startswith('{"') else written
+        numbers = isinstance(value, dict) and value and all(type(number) is int for number in value.values())
+        named = rank(name, "vclock") is not None or name.lower() in ("balances", "accounts")
+        whole = numbers and (named or all(re.search(r"\d|^.$", key) for key in value))
+        if isinstance(value, dict) and depth < DEPTH and not whole:
+            yield from _paths(value, f"{before}{name}.", depth + 1)
+        else:
+            yield f"{before}{name}"

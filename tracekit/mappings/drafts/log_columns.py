@@ -1,0 +1,284 @@
+"""The columns of somebody's log: which of them speaks for what, and how a mapping names it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import clean, shorten
+from tracekit.mappings.drafts.guesses import UNIT_WORDS, meaning, rank, unit_of, words
+from tracekit.mappings.drafts.shapes import PROCESS
+from tracekit.mappings.mapped import words_of
+from tracekit.mappings.rows import FILE, Table
+from tracekit.mappings.templates import MEANING, Template
+
+PathT = TypeVar("PathT", bound=str | None)
+
+RARE = 0.1
+"""Share of the rows that have a column, below which another log of the same system may lack it."""
+FEW = 50
+"""Distinct values that a column of words may have."""
+SHOWN, WIDTH = 3, 20
+LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
+
+
+@immutable_value
+class Tables:
+    """The tables of a mapping.
+
+    Attributes
+    ----------
+    kind: what a line of the log is: ``one line an operation``.
+    answered: whether the log has what a check needs to answer.
+    """
+
+    kind: str
+    lines: list[str]
+    answered: bool = True
+
+
+@dataclass
+class LogColumns:
+    """The columns of a log, and which of them already have a meaning.
+
+    Attributes
+    ----------
+    paths: the columns that may still have one.
+    log: shape (n,): which log each row comes from.
+    file: the column that tells the logs apart.
+    templates: of the log's messages; they made the column `MEANING` and those of their slots.
+    only, ignore: the words of columns that make a row an event, or none.
+    one_recorder: whether the order of the lines is to count as that of the events.
+    """
+
+    table: Table
+    paths: list[str]
+    log: NDArray[np.int64]
+    file: str = FILE
+    templates: Sequence[Template] = ()
+    used: set[str] = field(default_factory=set)
+    only: dict[str, list[str]] = field(default_factory=dict)
+    ignore: dict[str, list[str]] = field(default_factory=dict)
+    one_recorder: bool = False
+
+    def present(self, path: str | None) -> Bool:
+        """The rows that have a column."""
+        return self.table.column(path).present if path else np.zeros(len(self.table), np.bool_)
+
+    def meant(self, *meanings: str) -> Bool:
+        """The rows whose templates have one of some meanings."""
+        return self.table.column(MEANING).among(meanings) if self.templates else self.present(None)
+
+    def labels(self, path: str, rows: Bool) -> set[str]:
+        """The texts of a column in some rows."""
+        return set(self.table.column(path).only(rows).labels)
+
+    def words(self, path: str) -> Counter[str]:
+        """The texts of a column of few words; else none."""
+        values = self.table.column(path)
+        return words_of(values) if len(values.distinct) <= FEW else Counter()
+
+    def free(self) -> Iterator[str]:
+        """The columns without a meaning."""
+        return (path for path in self.paths if path not in self.used)
+
+    def ranked(self, role: str) -> list[str]:
+        """The free columns whose names speak for a role, the likeliest first."""
+        ranks = [(at, path) for path in self.free() if (at := rank(path, role)) is not None]
+        return [path for _, path in sorted(ranks)]
+
+    def named(self, role: str, of: Collection[str] | None = None) -> str | None:
+        """The column whose name speaks most for a role."""
+        return next((path for path in self.ranked(role) if of is None or path in of), None)
+
+    def covering(self, rows: Bool, *roles: str, share: float = 1) -> str | None:
+        """The likeliest column for one of some roles that has a value in a share of some rows."""
+        paths = (path for role in roles for path in self.ranked(role))
+        return next((path for path in paths if rows.any() and self.present(path)[rows].mean() >= share), None)
+
+    def of_words(self, table: Mapping[str, str], least: Collection[str], share: float = 0) -> str | None:
+        """The column with most rows whose words the table knows, a fifth of all at least; one of `least` has to occur.
+
+        share: of the rows with a word, that many must have a known one.
+        """
+        best, most = None, 0 if share else len(self.table) // 5
+        for path in self.free():
+            there = self.words(path)
+            known = {word: number for word, number in there.items() if meaning(word, table)}
+            number = sum(known.values())
+            fits = {meaning(word, table) for word in known} & set(least) and number >= share * there.total()
+            if fits and number > most:
+                best, most = path, number
+        return best
+
+    def take(self, path: PathT) -> PathT:
+        """The column, from now on with a meaning."""
+        if path:
+            self.used.add(str(path))
+        return path
+
+    @cached_property
+    def units(self) -> dict[str, str]:
+        """The columns that may hold times or durations, with their units."""
+        texts = {path: self.table.column(path).labels[:FEW] for path in self.paths}
+        found = {path: unit for path in texts if (unit := unit_of(path, texts[path]))}
+        clock = next((found[p] for p in found if {rank(p, "time"), rank(p, "start")} != {None}), "ns")
+        for path in (path for path, unit in found.items() if unit in UNIT_WORDS):
+            if rank(path, "duration") is not None and words(path)[-1] not in UNIT_WORDS and clock != "ns":
+                # Nothing names its unit: take the one in which a typical call is not absurdly long or short.
+                numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in texts[path])
+                typical = np.median([float(number[0]) for number in numbers if number] or 1)
+                found[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
+        return found
+
+    def moment(self, role: str, rows: Bool) -> str | None:
+        """The column of some rows' start, end, duration or time."""
+        common = [path for path in self.free() if path in self.units and self.present(path)[rows].mean() > 0.6]
+        dates = [path for path in common if role == "time" and self.units[path] not in UNIT_WORDS]
+        if role == "duration":
+            common = [path for path in common if self.units[path] in UNIT_WORDS]
+        return self.named(role, common) or next(iter(dates), None)
+
+    def time(self, target: str, path: str | None) -> list[str]:
+        """The line for a time or a duration."""
+        return self.line(target, path, unit=self.units[path]) if path else []
+
+    def actors(self, rows: Bool, *roles: str) -> list[str]:
+        """The columns that may say who acts in some rows: by their names, then by the look of their values."""
+        common = [path for path in self.free() if self.present(path)[rows].mean() > (0.99 if self.templates else 0.5)]
+        found = [path for role in roles for path in self.ranked(role) if path in common]
+        ends = [path for path in (self.named("to"), self.named("from")) if path]
+        peers = {name for path in ends for name in self.words(path)}
+        others = [p for p in common if all(rank(p, role) is None for role in ("to", "key", "argument", "answer"))]
+        others = [path for path in others if path not in (*ends, "code")]
+        found += [p for p in others if peers & set(self.words(p))]  # others speak of them
+        found += [p for p in others if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)]
+        found += [p for p in others if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1]
+        if not found:  # a number before each message, or the address that a monitor asked
+            found = [p for p in common if words(p)[-1:] in (["number"], ["endpoint"], ["address"], ["addr"])]
+            found = [p for p in found if 1 < len(self.words(p)) <= len(self.table) // 3]
+        return sorted(dict.fromkeys(found), key=lambda path: len(self.labels(path, rows)) < 2)
+
+    def process(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
+        """The line that says who acts. Names that several logs share are those of threads within each.
+
+        threads: whether threads act on their own, as clients do and the threads of a server do not.
+        """
+        actors, logs = self.actors(rows, *roles), len(np.unique(self.log))
+
+        def apart(path: str) -> bool:
+            pairs = np.unique(np.stack([self.table.column(path).codes, self.log])[:, rows & self.present(path)], axis=1)
+            return len(pairs.T) == len(set(pairs[0])) and (threads or logs == 1 or len(pairs.T) <= logs)
+
+        def telling(path: str) -> bool:
+            """One word throughout one log, such as `component=election`, would be the same in other nodes' logs."""
+            labels = self.labels(path, rows)
+            return threads or logs > 1 or len(labels) > 1 or not re.search("component|module|service|app|logger", path)
+
+        own = next(filter(telling, filter(apart, actors)), None)
+        parts = [own or self.file]
+        if threads and not own:
+            parts += [path for path in actors[:1] if len(self.labels(path, rows)) > 1 and not path.startswith("logger")]
+        elif threads and (thread := self.covering(rows, "thread")):
+            hosts = [p for p in actors if rank(p, "process") is not None and rank(p, "thread") is None]
+            several = all(len(self.labels(path, rows)) > 1 for path in (*hosts[:1], thread))
+            parts = [hosts[0], thread] if hosts and several and own in (hosts[0], thread) else parts
+        for path in parts:
+            if self.take(path) != self.file and not self.present(path).all():
+                self.only[path] = ["*"]
+        return self.line("process", parts[0]) if len(parts) == 1 else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
+
+    def contested(self, first: Bool, second: Bool) -> str | None:
+        """The column of what processes act on together, such as a lock or a transaction, whatever its name.
+
+        Most of its values occur at several processes, and in both sorts of rows. Neither is true of a request's id.
+        """
+        rows = first | second
+        actors = self.actors(rows, "client", "process")
+        who = self.log if self.log.any() or not actors else self.table.column(actors[0]).codes
+        for path in self.free():
+            known = any(rank(path, role) is not None for role in ("client", "process", "time", "duration", "outcome"))
+            if known or path.startswith(("level", "logger", "bracket", "code")) or not self.present(path)[rows].all():
+                continue
+            if not self.table.column(path).is_text and "id" not in words(path):
+                continue  # a count
+            pairs = np.unique(np.stack([self.table.column(path).codes, who])[:, rows], axis=1)
+            sharers = np.unique(pairs[0], return_counts=True)[1]
+            both = self.labels(path, first) & self.labels(path, second)
+            if len(sharers) > 1 and min(int((sharers > 1).sum()), len(both)) * 2 > len(sharers):
+                return path
+        return None
+
+    def scoped(self, target: str, path: str | None, **options: Any) -> list[str]:
+        """The line for a name, with the table or tenant within which it is one."""
+        rows = self.present(path)
+        scopes = [p for p in self.ranked("scope") if self.present(p)[rows].all() and len(self.labels(p, rows)) > 1]
+        scopes = [self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"]
+        return assignment(target, [{"join": [*scopes, path]}]) if scopes else self.line(target, path, **options)
+
+    def lengths(self, path: str) -> set[int]:
+        """How many members the lists of a column have; 0 for what is none."""
+        return {len(item) if isinstance(item, list) else 0 for item in self.table.column(path).items}
+
+    def is_pair(self, path: str) -> bool:
+        """Whether most values of a column stand in two rows."""
+        counts = np.bincount(self.table.column(path).codes + 1)[1:]
+        return bool((counts == 2).mean() > 0.5) if len(counts) else False
+
+    def translated(self, target: str, path: str | None, table: Mapping[str, str]) -> list[str]:
+        """A column of words, with what they mean where the log has words of its own."""
+        there = self.words(path) if path else Counter[str]()
+        known = {word: found for word in there if (found := meaning(word, table)) not in (None, word)}
+        if set(there) <= set(table.values()):
+            known = {}
+        kept = {"keep": True} if known and len(known) < len(there) else {}
+        return self.line(target, path, values=known or None, **kept)
+
+    def lacks(self, path: str) -> bool:
+        """Whether one of the logs, or another of their system, may not have a column."""
+        present = self.table.column(path).present
+        slots = {MEANING, *(name for template in self.templates for name in template.expression.groups)}
+        several = len(np.unique(self.log[present])) < len(np.unique(self.log))
+        return path in self.paths and path not in slots and (several or present.mean() < RARE)
+
+    def source(self, path: str, **options: Any) -> dict[str, Any]:
+        """A column with its options."""
+        given = {name: value for name, value in options.items() if value not in (None, "ns")}
+        return {"column": path, **({"optional": True} if self.lacks(path) else {}), **given}
+
+    def line(self, target: str, path: str | None, **options: Any) -> list[str]:
+        """A line of the mapping, with the first few values as a comment."""
+        if not path:
+            return []
+        seen = [] if path in (self.file, MEANING) else self.table.column(path).labels[:SHOWN]
+        comment = clean(", ".join(shorten(text, WIDTH) for text in seen))
+        return [assignment(target, [self.source(path, **options)])[0] + (f"    # {comment}" if comment else "")]
+
+
+def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
+    """The lines that give a column of the trace its sources."""
+    written = [inline(source["column"] if source.keys() == {"column"} else source) for source in sources]
+    if len(written) < 2:
+        return [f"{as_key(target)} = {text}" for text in written]
+    return [f"{as_key(target)} = [", *(f"    {text}," for text in written), "]"]
+
+
+def inline(value: Any) -> str:
+    """A value as TOML on one line."""
+    if isinstance(value, dict):
+        return "{ " + ", ".join(f"{as_key(key)} = {inline(item)}" for key, item in value.items()) + " }"
+    return json.dumps(value, ensure_ascii=False)
+
+
+def as_key(text: str) -> str:
+    return text if re.fullmatch(r"[A-Za-z0-9_-]+", text) else json.dumps(text, ensure_ascii=False)

@@ -1,0 +1,507 @@
+"""Any log read through a mapping: JSON Lines, CSV, or lines of text."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import reduce
+from itertools import chain
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import order_by
+from tracekit.base.words import count
+from tracekit.errors import TracekitError, nearest
+from tracekit.formats.edn import dumps
+from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.times import nanoseconds, resolution
+from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
+from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.mappings.events import Events, operations_as_events
+from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
+from tracekit.mappings.rows import Table, read_table
+from tracekit.mappings.templates import UNFITTED
+from tracekit.trace.assemble import assemble
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
+from tracekit.trace.schema import FIELD, KINDS, Type
+from tracekit.trace.trace import IGNORED, Trace
+from tracekit.vocabulary import domain_fields
+
+TIMES = ("time_ns", "true_time_ns")
+MOMENTS = (*TIMES, "start", "end", "duration")
+SHOWN = 6
+ALL_IGNORED = "the mapping ignores every line of the file"
+WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "lines that the pattern matches"}
+
+
+def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
+    """The one execution in the file, its columns as the mapping says. About 500,000 rows a second.
+
+    Rows without a process or a kind are set aside whole, values of a wrong type or without a translation singly.
+
+    Raises
+    ------
+    TracekitError: TK201 where no line is a row, TK203 and TK204 where the mapping is wrong or does not fit the file.
+    """
+    return [read_with(path, load_mapping(mapping_path))]
+
+
+def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Trace:
+    """As `read_mapped`, with a mapping that is loaded, and perhaps only a part of the file's contents."""
+    if mapping.layout.kind == "spans":
+        return read_spans_with([path], mapping)
+    with collector_paused():
+        data = read_bytes(path, mapping.layout.encoding) if data is None else data
+        rejects = Rejects(path.name)
+        paths = [column for source in mapping.sources for column in source.paths]
+        table = read_table(data, mapping.layout, path, paths, rejects)
+        if not len(table) and set(rejects.counts) == {IGNORED}:
+            raise TracekitError("TK201", ALL_IGNORED, at=str(path), help="look at its `ignore` and `only`")
+        if not len(table):
+            raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
+        return _apply(path, mapping, table, rejects)
+
+
+def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
+    """As `read_mapped`, for a mapping with ``[spans]``. The files are merged first, since any may have the writes."""
+    from tracekit.mappings.span_rows import read_span_rows
+
+    path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
+    rejects = Rejects(path.name)
+    with collector_paused():
+        trace = _apply(path, mapping, read_span_rows(paths, mapping, rejects), rejects)
+    assumed = ["no span was dropped by sampling"] + ["the files record one run (else: --separate)"] * (len(paths) > 1)
+    return replace(trace, inferred=(*trace.inferred, *assumed))
+
+
+def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Rejects) -> Trace:
+    for source in mapping.sources:
+        _require(path, mapping, source, table)
+    reader = _Reader(table, rejects)
+    events = [reader.events(sources, alone=len(mapping.events) == 1) for sources in mapping.events]
+    if events and not any(event.has_kinds for event in events):
+        raise _no_kinds(path, mapping, table)
+    if mapping.operation:
+        events.append(operations_as_events(reader.columns(mapping.operation), reader.steps, table, rejects))
+    every = reduce(Events.beside, events)
+    return _trace(path, mapping, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
+
+
+def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]:
+    """What some sources make of each row of a table, by their targets."""
+    return _Reader(table, Rejects("")).columns(sources)
+
+
+def _require(path: Path, mapping: MappingFile, source: Source, table: Table) -> None:
+    """A column that the log does not have is a mistake in the mapping, unless it says that it may be absent."""
+    for name in source.paths:
+        if source.optional or name in mapping.layout.slots or table.column(name).present.any() or name in table.names():
+            continue
+        near = nearest(re.split(r"[.\[]", name)[0], table.names())
+        raise TracekitError(
+            "TK204", f"the mapping takes `{source.target}` from a column that no row has",
+            at=at(mapping.path, source.line, source.text),
+            found=f"{path.name} has {', '.join(table.names())}"[:400], want=name,
+            help=(f"{near[0]} may be meant; " if near else "") + "optional = true says that a column may be absent",
+        )  # fmt: skip
+
+
+HINTS = {
+    "send": ("send", "sent", "_out"), "receive": ("recv", "receive", "deliver", "_in"), "ok": ("ok", "success"),
+    "invoke": ("invoke", "request"), "crash": ("crash",), "restart": ("restart",),
+}  # fmt: skip
+"""Parts of words that may mean a kind."""
+
+
+def _no_kinds(path: Path, mapping: MappingFile, table: Table) -> TracekitError:
+    """No row has a kind: what the column holds, and which other column may be meant."""
+    source = next(source for source in mapping.sources if source.target == "kind")
+    name = next(source.paths, "")
+    held = words_of(table.column(name)) if name else Counter([str(source.constant)])
+    shown = ", ".join(f"{value} {count:,}" for value, count in held.most_common(SHOWN))
+    return TracekitError(
+        "TK204", f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event kinds",
+        at=at(mapping.path, source.line, source.text),
+        found=f'{path.name}, "{name}" in {len(table):,} rows: {shown}; 0 rows fit', want=" ".join(KINDS),
+        help=_other_kinds(table, name),
+    )  # fmt: skip
+
+
+def words_of(values: Values) -> Counter[str]:
+    """How often each text occurs."""
+    counts = np.bincount(values.codes[values.present], minlength=len(values.labels))
+    found: Counter[str] = Counter()
+    for text, number in zip(values.labels, counts.tolist(), strict=True):
+        found[text] += number
+    return found
+
+
+def first_found(groups: Mapping[str, str] | None) -> str | None:
+    """What the first group found that found anything."""
+    return next(filter(None, (groups or {}).values()), None)
+
+
+def _other_kinds(table: Table, name: str) -> str | None:
+    """The column whose words come closest to kinds, as a help."""
+    best, most, held = "", 0, Counter[str]()
+    for key in table.names():
+        values = table.column(key)
+        words = words_of(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
+        hits = sum(number for word, number in words.items() if kind_like(word))
+        if hits > most:
+            best, most, held = key, hits, words
+    if not best:
+        return None
+    common = held.most_common(SHOWN)
+    fits = ", ".join(f'{json.dumps(word)} = "{kind_like(word)}"' for word, _ in common if kind_like(word))
+    return (
+        f'column "{best}" may be meant: ' + ", ".join(f"{word} {number:,}" for word, number in common)
+        + f'. If so, write\nkind = {{ column = "{best}", values = {{ {fits} }} }}'
+    )  # fmt: skip
+
+
+def kind_like(word: str) -> str | None:
+    """The kind that a log's word may mean."""
+    return next((kind for kind, parts in HINTS.items() if any(part in word.lower() for part in parts)), None)
+
+
+class _Reader:
+    """Takes columns from a table; what does not fit is set aside with its line."""
+
+    def __init__(self, table: Table, rejects: Rejects) -> None:
+        self.table, self.rejects = table, rejects
+        self.assumed: list[str] = []
+        self.steps: dict[str, int] = {}  # how finely each column of times is written, in ns
+
+    def events(self, sources: Sequence[Source], *, alone: bool) -> Events:
+        """The events of a table [event]; beside others, only rows that have a process and a kind there."""
+        columns = self.columns(sources)
+        rows = np.ones(len(self.table), np.bool_) if alone else columns["process"].present & columns["kind"].present
+        places = np.flatnonzero(rows)
+        events = Events(places, {target: values.take(places) for target, values in columns.items()})
+        return reduce(Events.for_each, [source.target for source in sources if source.each], events)
+
+    def columns(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """The log's values by the columns of the trace."""
+        columns: dict[str, Values] = {}
+        for source in sorted(sources, key=lambda source: source.carry):
+            values = self.read(source)
+            if source.carry:
+                before = columns.get("process") if source.target != "process" else None
+                values = self.carried(source, values, before)
+            columns[source.target] = columns[source.target].or_else(values) if source.target in columns else values
+        return columns
+
+    def read(self, source: Source) -> Values:
+        """One column's values, in the order in which the page describes the options."""
+        values = self.found(source)
+        if source.pattern is not None:
+            cut = source.pattern.extract(pa.array(values.labels, pa.string())).to_pylist()
+            values = Values.of(values.codes, [first_found(groups) for groups in cut])
+        if source.base is not None or source.bits is not None:
+            values = self.changed(
+                source, values, lambda item: _unpacked(item, source.base or 10, source.bits), "not a number"
+            )
+        if source.values is not None:
+            values = self.translated(source, values)
+        if source.absent is not None:
+            values = values.or_else(Values.constant(source.absent, len(values)))
+        for name, wanted in source.when.items():
+            values = values.only(self.table.column(name).matching(wanted))
+        for name, unwanted in source.unless.items():
+            values = values.only(~self.table.column(name).matching(unwanted))
+        return self.converted(source, values)
+
+    def found(self, source: Source) -> Values:
+        if source.constant is not None:
+            return Values.constant(source.constant, len(self.table))
+        if source.members:
+            return Values.listed([self.column(member) for member in source.members])
+        return reduce(Values.or_else, map(self.column, source.columns))
+
+    def column(self, name: str) -> Values:
+        """A column of the log, or a text with columns in braces; a row that lacks one has no value."""
+        parts = braces(name)
+        if len(parts) == 1 or (name in self.table.columns and self.table.columns[name].present.any()):
+            return self.table.column(name)
+        return Values.joined([self.table.column(p).texts() if k % 2 else p for k, p in enumerate(parts) if k % 2 or p])
+
+    def changed(self, source: Source, values: Values, change: Callable[[Any], Any], reason: str) -> Values:
+        """Each distinct value changed; one for which that raises is set aside."""
+        items: list[Any] = []
+        for item in values.items:
+            try:
+                items.append(change(item))
+            except (ValueError, TypeError, OverflowError, RecursionError):
+                items.append(None)
+        return self.replaced(source, values, items, reason)
+
+    def replaced(self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str) -> Values:
+        """Other distinct values; None stands for one that is set aside."""
+        if isinstance(items, pa.Array) and not items.null_count:
+            return Values(values.codes, items)
+        items = items if isinstance(items, list) else items.to_pylist()
+        bad = np.array([*(item is None for item in items), False])[values.codes]
+        rows = np.flatnonzero(bad)
+        for line, row in zip(self.table.lines[rows].tolist(), rows.tolist(), strict=True):
+            self.rejects.add(line, reason, values.labels[values.codes[row]], source.target)
+        return Values.of(values.codes, items)
+
+    def translated(self, source: Source, values: Values) -> Values:
+        assert source.values is not None, "asked for only then"
+        kept = source.keep or (source.target == "kind" and source.default is None)  # an unknown kind: the whole row
+        items = [
+            source.values.get(text, item if kept else source.default)
+            for text, item in zip(values.labels, values.items, strict=True)
+        ]
+        return self.replaced(source, values, items, f"no translation of a value of {source.target}")
+
+    def converted(self, source: Source, values: Values) -> Values:
+        """The values in the type that the trace wants."""
+        target = source.target
+        if target in MOMENTS or source.unit != "ns":
+            step = resolution(values, source.unit) if source.constant is None else 1
+            self.steps[target] = max(step, self.steps.get(target, 1))
+            return self.replaced(source, values, nanoseconds(values, source.unit), "not a time")
+        wanted = _type(target)
+        if target in ("process", "kind", "f"):
+            wanted = Type.TEXT
+        if wanted is None or _fits(wanted, values):
+            return values
+        if wanted is Type.INT and values.is_text and (numbers := integers(values.distinct)) is not None:
+            return Values(values.codes, numbers)
+        convert = _clock if target == "vclock" else _CONVERT[wanted]
+        return self.changed(source, values, convert, f"not of type {wanted}")
+
+    def carried(self, source: Source, values: Values, process: Values | None) -> Values:
+        """Rows without a value have that of the row before, of their process.
+
+        A field of a domain is a state, which may have changed unseen: it is carried only where the next row that has
+        one says the same, or none follows.
+        """
+        of = np.zeros(len(values), np.int32) if process is None else process.codes
+        order = order_by(of)
+        codes, places = values.codes[order], np.arange(len(values))
+        first = np.searchsorted(of[order], of[order])
+        last = np.maximum.accumulate(np.where(codes >= 0, places, -1))
+        known = last >= first
+        if "." in source.target:
+            following = np.minimum.accumulate(np.where(codes >= 0, places, len(codes))[::-1])[::-1]
+            ends = np.searchsorted(of[order], of[order], side="right")
+            alike = np.append(numbers_of(pa.array(values.labels, pa.string()).dictionary_encode().indices), -1)[codes]
+            known &= (following >= ends) | (alike[np.minimum(following, len(codes) - 1)] == alike[last])
+        filled = np.empty_like(values.codes)
+        filled[order] = np.where(known, codes[last], codes)
+        number = int((filled != values.codes).sum())
+        if number:
+            self.assumed.append(f"{source.target}: carried from an earlier line in {count(number, 'row')}")
+        return Values(filled, values.distinct)
+
+
+def _type(target: str) -> Type | None:
+    """The type that a column must have; None where its values decide."""
+    field = FIELD.get(target) or domain_fields().get(target)
+    free = field is None or field.type is Type.TEXT_OR_INT or target == "op"
+    return None if free or field is None else field.type
+
+
+def _fits(wanted: Type, values: Values) -> bool:
+    """Whether the values have the type already."""
+    if isinstance(values.distinct, list):
+        if set(map(type, values.distinct)) != {list}:
+            return not values.distinct
+        members = list(chain.from_iterable(values.distinct))
+        kinds = set(map(type, members))
+        of_texts = wanted is Type.TEXTS and kinds <= {str}
+        return of_texts or (wanted is Type.VECTOR and kinds <= {int} and are_int64(members))
+    is_int = pa.types.is_integer(values.distinct.type)
+    return (wanted is Type.TEXT and values.is_text) or (wanted is Type.INT and is_int) or not len(values.distinct)
+
+
+def _integer(value: Any) -> int:
+    if isinstance(value, str):
+        value = parse(value.strip())
+    if type(value) is float:
+        value = whole(value)
+    if type(value) is not int or not are_int64([value]):
+        raise ValueError(value)
+    return value
+
+
+def _boolean(value: Any) -> bool:
+    if value in ("true", "false"):
+        return bool(value == "true")
+    if type(value) is not bool:
+        raise ValueError(value)
+    return value
+
+
+def _unpacked(value: Any, base: int, bits: tuple[int, int] | None) -> int:
+    """A number from its digits, or the part of it that some of its bits are."""
+    number = int(value, base) if isinstance(value, str) else _integer(value)
+    return number if bits is None else (number >> bits[0]) & ((1 << (bits[1] - bits[0] + 1)) - 1)
+
+
+def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:
+    def lists(value: Any) -> list[Any]:
+        value = parse(value) if isinstance(value, str) else value
+        if not isinstance(value, list):
+            raise ValueError(value)
+        return [convert(item) for item in value]
+
+    return lists
+
+
+_PAIR = re.compile(r"[\"']?(?<![\w.-])([\w.-]++)[\"']?\s*+[:=]\s*(\d+)")
+
+
+def _clock(value: Any) -> Any:
+    """A list or an object, also as people print them: ``(1, 0)``, ``{P1: 1, P2: 0}``."""
+    if isinstance(value, str):
+        pairs = _PAIR.findall(value)
+        if re.search(r"[^\s,()<>\[\]{}]", _PAIR.sub("", value) if pairs else re.sub(r"\d", "", value)):
+            raise ValueError(value)
+        value = dict(pairs) or re.findall(r"\d+", value)
+    if isinstance(value, dict):
+        return {str(name): _integer(number) for name, number in value.items()}
+    return _list_of(_integer)(value)
+
+
+_CONVERT: dict[Type, Callable[[Any], Any]] = {
+    Type.TEXT: label,
+    Type.INT: _integer,
+    Type.FLOAT: float,
+    Type.BOOL: _boolean,
+    Type.VECTOR: _list_of(_integer),
+    Type.TEXTS: _list_of(label),
+}
+
+
+def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) -> Trace:
+    rows = events.rows
+    columns: dict[str, AnyColumn] = {
+        "source": constant(path.name, len(rows)), "line": Column(reader.table.lines[rows]),
+    }  # fmt: skip
+    if mapping.layout.kind == "spans":
+        columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
+    processes, inferred = mapping.processes, (*reader.assumed, *events.assumed)
+    if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
+        inferred += ("messages that fit no template of the mapping do not matter (assumed)",)
+    appends = "f" in events.columns and "append" in events.columns["f"].labels
+    for target, values in events.columns.items():
+        if target != "vclock":
+            columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
+    if "vclock" in events.columns:
+        processes, columns["vclock"], told = _clocks(events.columns, processes, reader, rows)
+        inferred += told
+    if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
+        columns["index"] = Column(np.arange(len(rows)))
+        inferred += ("index: the order of the lines" + " (the mapping says: one recorder)" * mapping.one_recorder,)
+    run = mapping.run
+    if events.wrong_ns:
+        run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.wrong_ns})
+    return assemble(
+        columns, at=str(path), path=str(path), processes=processes, run=run, set_aside=reader.rejects.result(),
+        inferred=inferred,
+    )  # fmt: skip
+
+
+_ARROW = {Type.TEXT: pa.string(), Type.INT: pa.int64(), Type.FLOAT: pa.float64(), Type.BOOL: pa.bool_(),
+          Type.VECTOR: pa.list_(pa.int64()), Type.TEXTS: pa.list_(pa.string())}  # fmt: skip
+
+
+def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyColumn:
+    """The column of a trace; where its type is free, numbers if all are, else text, of `value` and mixed keys JSON."""
+    wanted = _type(target)
+    if wanted is not None:
+        return _spread(values, values.distinct, _ARROW[wanted])
+    if not typed:  # CSV and text know no numbers
+        values = _read_off(values, as_json=target == "value", singly=target == "value" and not appends)
+    items = values.distinct
+    if isinstance(items, pa.Array) and pa.types.is_integer(items.type):
+        return _spread(values, items, pa.int64())
+    kinds = set(map(type, values.items))
+    if target == "op":
+        numbers = {text: place for place, text in enumerate(dict.fromkeys(values.labels))}
+        return _spread(values, [numbers[text] for text in values.labels], pa.int64())
+    if target not in FIELD and target not in domain_fields() and kinds in ({bool}, {float}, {int, float}):
+        return _spread(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
+    as_json = target == "value" or (target == "key" and kinds != {str})
+    if as_json or not values.is_text:
+        return _spread(values, list(map(dumps, values.items)) if as_json else values.labels, pa.string())
+    return _spread(values, values.distinct, pa.string())
+
+
+def _read_off(values: Values, *, as_json: bool, singly: bool) -> Values:
+    """Texts as the integers that they are, where all are; values as whatever JSON they are, where all are some.
+
+    singly: each value for itself, so that 5 is one value in every file and list. Pieces of appended texts are not.
+    """
+    if values.is_text and (numbers := integers(values.distinct)) is not None:
+        return Values(values.codes, numbers)
+    if singly:
+        return values.map(_cell)
+    try:
+        items = [parse(text) for text in values.labels]
+    except (ValueError, RecursionError):
+        return values
+    return Values.of(values.codes, items) if as_json or set(map(type, items)) <= {int} else values
+
+
+def _cell(item: Any) -> Any:
+    """The value that a cell of a table, or a list of cells, stands for."""
+    if not isinstance(item, str):
+        return list(map(_cell, item)) if isinstance(item, list) else item
+    try:
+        return parse(item) if item[:1] in '[{"' or item in ("true", "false", "null") else number_or_text(item)
+    except (ValueError, RecursionError):
+        return item
+
+
+def _spread(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:
+    """One distinct value for each of the rows' codes."""
+    present = values.present
+    if values.unique and distinct is values.distinct:
+        return Column(values.codes, None if present.all() else present, distinct)
+    if isinstance(distinct, list) or not len(distinct):
+        column = from_values([*distinct, None] if isinstance(distinct, list) else [None], kind)
+    else:
+        column = from_arrow(pa.concat_arrays([distinct, pa.nulls(1, distinct.type)]))
+    spread = column.take(np.where(present, values.codes, len(column) - 1))
+    return replace(spread, valid=None if present.all() else present)
+
+
+def _clocks(
+    columns: Mapping[str, Values], declared: Sequence[str], reader: _Reader, rows: NDArray[np.int64]
+) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
+    """The processes in the order of vector components, and the clocks: lists in the declared order, or objects."""
+    hosts, found = columns["process"], columns["vclock"]
+    values = [None if code < 0 else found.items[code] for code in found.codes.tolist()]
+    if not any(isinstance(value, dict) for value in values):
+        return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
+    for row, value in enumerate(values):
+        if isinstance(value, list):
+            line = int(reader.table.lines[rows[row]])
+            reader.rejects.add(line, "a clock is a list where others are objects", str(value), "vclock")
+    clocks = [value if isinstance(value, dict) else {} for value in values]
+    names = list(dict.fromkeys(name for clock in clocks for name in clock))
+    code = {name: k for k, name in enumerate(names)}
+    ordered = in_order(
+        coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels))),
+        Clocks(
+            names,
+            np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks]),
+            np.array([code[name] for clock in clocks for name in clock], np.int64),
+            np.array([number for clock in clocks for number in clock.values()], np.int64),
+            np.array([not isinstance(value, dict) for value in values]),
+        ),
+        declared,
+    )
+    return ordered.processes, ordered.vclock, ordered.inferred[1:]

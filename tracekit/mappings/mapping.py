@@ -1,0 +1,389 @@
+"""A mapping: TOML that says which column of a JSON Lines, CSV or text log is which column of a trace.
+
+``tracekit explain mapping`` describes it (tracekit/pages/mapping.md).
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import re
+import tomllib
+from collections.abc import Iterator, Mapping
+from dataclasses import field
+from pathlib import Path
+from typing import Any
+
+from tracekit.base.immutable import immutable_value
+from tracekit.errors import TracekitError, nearest
+from tracekit.formats.expressions import Expression, compile_expression
+from tracekit.formats.times import UNITS
+from tracekit.mappings.templates import MEANING, Template, compile_template
+from tracekit.trace.run import Run
+from tracekit.trace.schema import REQUIRED
+
+TOP = ("absent", "csv", "encoding", "event", "ignore", "one_recorder", "only", "operation", "run", "spans",
+       "templates", "text")  # fmt: skip
+SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
+                  "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
+"""What [operation] need not say of spans. An error is no proof that nothing happened, so its outcome is unknown."""
+ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'
+OPTIONS = (
+    "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "optional",
+    "pattern", "unit", "unless", "values", "when",
+)  # fmt: skip
+ORIGINS = ("column", "constant", "join", "list")
+READER = ("source", "line", "txn")
+"""Columns of a trace that no mapping fills: the reader itself does, or nothing in such a log can."""
+OPERATION = ("process", "f", "key", "argument", "answer", "outcome", "start", "end", "duration", "transaction")
+"""What an operation has beside columns of a trace."""
+
+
+@immutable_value
+class Source:
+    """Where one column of the trace comes from; the page of mappings says what each option means.
+
+    Attributes
+    ----------
+    line, text: of the mapping, for errors.
+    columns: of the log, or texts with columns in braces; the first that gives a row a value counts; none: `constant`.
+    members: instead, columns whose values become a list.
+    bits: the first and the last of those that count.
+    """
+
+    target: str
+    line: int
+    text: str
+    columns: tuple[str, ...] = ()
+    members: tuple[str, ...] = ()
+    constant: Any = None
+    pattern: Expression | None = None
+    base: int | None = None
+    bits: tuple[int, int] | None = None
+    values: Mapping[str, Any] | None = None
+    default: Any = None
+    keep: bool = False
+    when: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    unless: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    each: bool = False
+    absent: Any = None
+    carry: bool = False
+    unit: str = "ns"
+    optional: bool = False
+
+    @property
+    def paths(self) -> Iterator[str]:
+        """Every column of the log that it needs."""
+        for column in (*self.columns, *self.members):
+            yield from braces(column)[1::2] or [column]
+        yield from self.when
+        yield from self.unless
+
+
+def braces(text: str) -> list[str]:
+    """``"{a}/x"`` as texts and columns in turns: ``["", "a", "/x"]``."""
+    return re.split(r"\{([^{}]+)\}", text)
+
+
+@immutable_value
+class Filter:
+    """Rows to keep or to leave out: whose line an expression finds something in, or whose column has some values.
+
+    wanted: the values, as texts; ``*``: any.
+    """
+
+    keep: bool
+    expression: Expression | None = None
+    column: str = ""
+    wanted: tuple[str, ...] = ()
+
+
+@immutable_value
+class Layout:
+    """How the log is written: ``jsonl``, ``csv``, ``text`` or ``spans``.
+
+    Attributes
+    ----------
+    pattern: of text lines; its named groups are the columns.
+    ignore_rest: text lines that are no records of events, if the pattern does not match them.
+    delimiter: of CSV; empty: the one that the first line has most of.
+    columns: of CSV without a header.
+    absent: texts that stand for no value, in CSV and text.
+    encoding: of the file; empty: UTF-8, or what its first bytes say.
+    templates: by the column whose messages they fit.
+    """
+
+    kind: str
+    pattern: Expression | None = None
+    ignore_rest: Expression | None = None
+    delimiter: str = ""
+    columns: tuple[str, ...] = ()
+    absent: frozenset[str] = frozenset()
+    filters: tuple[Filter, ...] = ()
+    encoding: str = ""
+    templates: Mapping[str, tuple[Template, ...]] = field(default_factory=dict)
+
+    @property
+    def slots(self) -> set[str]:
+        """The columns that the templates make."""
+        return {name for some in self.templates.values() for one in some for name in (MEANING, *one.expression.groups)}
+
+
+@immutable_value
+class MappingFile:
+    """A mapping, read and checked.
+
+    Attributes
+    ----------
+    events: for each table [event] its sources; several for one target: the first that gives a row a value counts.
+    operation: the sources of [operation]; none: there is no such table.
+    one_recorder: the lines stand in the order of their events, also where they have times.
+    """
+
+    path: Path
+    layout: Layout
+    events: tuple[tuple[Source, ...], ...]
+    operation: tuple[Source, ...]
+    run: Run
+    processes: tuple[str, ...]
+    one_recorder: bool = False
+
+    @property
+    def sources(self) -> tuple[Source, ...]:
+        """All of them."""
+        return tuple(source for table in (*self.events, self.operation) for source in table)
+
+
+def load_mapping(path: Path) -> MappingFile:
+    """Reads a mapping.
+
+    Raises
+    ------
+    TracekitError: TK101 no such file; TK203 a regular expression that cannot be used; TK204 whatever else is wrong,
+        with its line.
+    """
+    try:
+        text = path.read_text("utf-8-sig")
+    except OSError as error:
+        raise TracekitError("TK101", "the mapping cannot be read", at=str(path), found=str(error.strerror)) from None
+    except UnicodeDecodeError as error:
+        raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
+    return parse_mapping(text, path)
+
+
+def parse_mapping(text: str, path: Path) -> MappingFile:
+    """A mapping from its text; `path` is what errors name. Raises TracekitError as `load_mapping`."""
+    try:
+        raw = json.loads(json.dumps(tomllib.loads(text), default=str))
+    except (tomllib.TOMLDecodeError, RecursionError) as error:
+        raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
+    return _Parser(path, text.splitlines()).mapping(raw)
+
+
+def at(path: Path, line: int, text: str) -> str:
+    """The place of an error."""
+    return f"{path}, line {line}:  {text}" if line else str(path)
+
+
+class _Parser:
+    """Turns the tables of one file into a mapping; what is wrong is told with its line."""
+
+    def __init__(self, path: Path, lines: list[str]) -> None:
+        self.path, self.lines = path, lines
+
+    def place(self, key: str) -> tuple[int, str]:
+        """The line on which a key is given a value, and what stands there; 0 where that is not found."""
+        for number, line in enumerate(self.lines, 1):
+            if re.match(rf'\s*"?{re.escape(key)}"?\s*=|\s*\[+\s*"?{re.escape(key)}"?\s*\]', line):
+                return number, line.strip()
+        return 0, ""
+
+    def at(self, key: str) -> str:
+        return at(self.path, *self.place(key))
+
+    def wrong(self, key: str, found: Any, want: str) -> TracekitError:
+        return TracekitError(
+            "TK204", f"`{key}` in the mapping cannot be used", at=self.at(key), found=repr(found)[:120], want=want
+        )
+
+    def unknown(self, what: str, name: str, place: str, known: tuple[str, ...]) -> TracekitError:
+        near = nearest(name, known)
+        return TracekitError(
+            "TK204", f"{what} `{name}`", at=place, want=", ".join(known),
+            help=f"{near[0]} may be meant" if near else None,
+        )  # fmt: skip
+
+    def mapping(self, raw: dict[str, Any]) -> MappingFile:
+        for key in raw:
+            if key not in TOP:
+                raise self.unknown("a mapping has no entry", key, self.at(key), TOP)
+        events = raw.get("event", [] if "operation" in raw else {})
+        tables = events if isinstance(events, list) else [events]
+        run, operation = raw.get("run", {}), raw.get("operation")
+        for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
+            if not isinstance(table, dict):
+                raise self.wrong(name, table, f"a table, [{name}]")
+        for table in tables:
+            self.require(table, "event", *REQUIRED)
+        if operation is not None:
+            operation = SPAN_OPERATION | operation if "spans" in raw else operation
+            self.require(operation, "operation", "f")
+            if "end" not in operation and not {"start", "duration"} <= operation.keys():
+                raise self.wrong("operation", sorted(operation), "end, or start and duration")
+            if not {"process", "start", "duration", "transaction"} & operation.keys():
+                operation.setdefault("unsure", {"process": ONE_CLIENT})
+            operation.setdefault("process", "@file")
+        run = run | {sort: self.questions(sort, [*tables, operation or {}]) for sort in ("unsure", "unread")}
+        processes = self.texts("processes", run.pop("processes", []))
+        one = raw.get("one_recorder", False)
+        if not isinstance(one, bool):
+            raise self.wrong("one_recorder", one, "true or false")
+        return MappingFile(
+            self.path, self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {}),
+            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one,
+        )  # fmt: skip
+
+    def questions(self, sort: str, tables: list[dict[str, Any]]) -> list[str]:
+        """Takes the open questions of a draft out of its tables; each with its place."""
+        found = []
+        for entries in (table.pop(sort, {}) for table in tables):
+            if not isinstance(entries, dict):
+                raise self.wrong(sort, entries, f'{sort}.key = "a question"')
+            found += [f"{self.path.name} ({sort}.{target}): {text}" for target, text in entries.items()]
+        return found
+
+    def require(self, table: dict[str, Any], name: str, *required: str) -> None:
+        for target in required:
+            if target not in table:
+                raise TracekitError(
+                    "TK204", f"the mapping does not say where `{target}` comes from", at=str(self.path),
+                    want=f'under [{name}]:  {target} = "the log\'s column"',
+                    help="tracekit explain mapping has examples; convert LOG --infer drafts a mapping",
+                )  # fmt: skip
+
+    def texts(self, key: str, value: Any) -> tuple[str, ...]:
+        found = value if isinstance(value, list) else [value]
+        if not all(isinstance(entry, str) for entry in found):
+            raise self.wrong(key, value, "a text or a list of texts")
+        return tuple(found)
+
+    def layout(self, raw: Mapping[str, Any]) -> Layout:
+        encoding = raw.get("encoding", "")
+        try:
+            codecs.lookup(encoding or "utf-8")
+        except (LookupError, TypeError, ValueError):
+            raise self.wrong("encoding", encoding, "the name of an encoding: latin-1, utf-16, cp1252") from None
+        shared: dict[str, Any] = {
+            "absent": frozenset(self.texts("absent", raw.get("absent", []))), "encoding": encoding,
+            "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
+            "templates": self.templates(raw.get("templates", {})),
+        }  # fmt: skip
+        if "spans" in raw:
+            if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
+                raise self.wrong("spans", raw["spans"], "an empty table; above it, only and ignore name columns")
+            return Layout("spans", **shared)
+        text, csv = raw.get("text"), raw.get("csv")
+        if text is not None:
+            if not isinstance(text, dict) or not isinstance(text.get("pattern"), str):
+                raise self.wrong("text", text, "[text] with a pattern")
+            pattern = compile_expression(text["pattern"], (), self.at("pattern"))
+            if not pattern.groups:
+                raise self.wrong("pattern", text["pattern"], "named groups, (?<name>...): they are the columns")
+            ignore = text.get("ignore")
+            if not isinstance(ignore, str | None):
+                raise self.wrong("ignore", ignore, "a regular expression")
+            rest = None if ignore is None else compile_expression(ignore, (), self.at("ignore"))
+            return Layout("text", pattern=pattern, ignore_rest=rest, **shared)
+        if csv is None:
+            return Layout("jsonl", **shared)
+        delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
+        if not isinstance(delimiter, str) or len(delimiter) > 1 or delimiter in ("\r", "\n", '"'):
+            raise self.wrong("csv", csv, "[csv], perhaps with a delimiter of one character and columns")
+        return Layout("csv", delimiter=delimiter, columns=self.texts("columns", csv.get("columns", [])), **shared)
+
+    def templates(self, raw: Any) -> dict[str, tuple[Template, ...]]:
+        tables = raw.values() if isinstance(raw, dict) else [None]
+        if not all(isinstance(table, dict) and set(map(type, table.values())) <= {str} for table in tables):
+            raise self.wrong("templates", raw, '[templates.COLUMN] with lines such as "won term {term}" = "leader"')
+        return {
+            column: tuple(compile_template(text, meaning, self.at(text)) for text, meaning in table.items())
+            for column, table in raw.items()
+        }
+
+    def words(self, key: str, value: Any) -> tuple[str, ...]:
+        """Values of a column, as its texts: 404 is "404"."""
+        found = value if isinstance(value, list) else [value]
+        return self.texts(key, [json.dumps(word) if isinstance(word, int) else word for word in found])
+
+    def condition(self, target: str, value: Any) -> dict[str, tuple[str, ...]]:
+        if not isinstance(value, dict):
+            raise self.wrong(target, value, 'columns with their values, such as { status = ["404"] }')
+        return {name: self.words(target, wanted) for name, wanted in value.items()}
+
+    def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
+        """An expression over whole lines, or columns with their texts."""
+        found = raw.get(key, {})
+        if isinstance(found, str):
+            yield Filter(key == "only", expression=compile_expression(found, (), self.at(key)))
+        elif isinstance(found, dict):
+            for column, wanted in found.items():
+                yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
+        else:
+            raise self.wrong(key, found, 'a regular expression, or { column = ["text", ...] }')
+
+    def sources(self, table: Mapping[str, Any]) -> tuple[Source, ...]:
+        return tuple(
+            self.source(target, choice)
+            for target, value in table.items()
+            for choice in (value or [None] if isinstance(value, list) else [value])
+        )
+
+    def source(self, target: str, value: Any) -> Source:
+        number, text = self.place(target)
+        if target in READER or value is None:
+            want = "a column of the trace that a log can fill" if target in READER else "at least one source"
+            raise self.wrong(target, value, want)
+        if isinstance(value, str):
+            value = {"column": value}
+        if not isinstance(value, dict):
+            raise self.wrong(target, value, 'the name of a column, or { column = "...", ... }')
+        for option in value:
+            if option not in OPTIONS:
+                raise self.unknown("a column of a mapping has no option", option, self.at(target), OPTIONS)
+        if sum(origin in value for origin in ORIGINS) != 1:
+            raise self.wrong(target, value, f"one of {', '.join(ORIGINS)}")
+        columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
+        if joined:
+            columns = (":".join(f"{{{column}}}" for column in joined),)
+        values, when, unit = value.get("values"), value.get("when", {}), value.get("unit", "ns")
+        if not (columns or members or "constant" in value):
+            raise self.wrong(target, value, "at least one column")
+        if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
+            raise self.wrong(target, value, f"tables as values and when; a unit of {', '.join(UNITS)}, or %H:%M:%S")
+        pattern, place = value.get("pattern"), at(self.path, number, text)
+        return Source(
+            target, number, text, columns=columns, members=members, constant=value.get("constant"),
+            pattern=None if pattern is None else compile_expression(str(pattern), (), place, unnamed=True),
+            base=self.number(target, value.get("base"), 2, 36), bits=self.bits(target, value.get("bits")),
+            values=values, default=value.get("default"), keep=bool(value.get("keep")),
+            when=self.condition(target, when), unless=self.condition(target, value.get("unless", {})),
+            absent=value.get("absent"), each=bool(value.get("each")),
+            carry=bool(value.get("carry")), unit=unit, optional=bool(value.get("optional")),
+        )  # fmt: skip
+
+    def number(self, target: str, value: Any, least: int, most: int) -> int | None:
+        if value is not None and (type(value) is not int or not least <= value <= most):
+            raise self.wrong(target, value, f"a number from {least} to {most}")
+        return value
+
+    def bits(self, target: str, value: Any) -> tuple[int, int] | None:
+        if value is None:
+            return None
+        if not isinstance(value, list) or len(value) != 2:
+            raise self.wrong(target, value, "bits = [first, last], counted from 0, the lowest")
+        first, last = (self.number(target, bit, 0, 127) or 0 for bit in value)
+        return first, last
+
+
+def _is_unit(unit: Any) -> bool:
+    return isinstance(unit, str) and (unit in UNITS or "%" in unit)

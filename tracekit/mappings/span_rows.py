@@ -1,0 +1,80 @@
+"""Spans as the rows that a mapping with ``[spans]`` reads: that is how calls to a store become a history."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.errors import TracekitError
+from tracekit.formats.text import Rejects, first_line
+from tracekit.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
+from tracekit.formats.tracing.json_records import open_stream, read_block
+from tracekit.formats.tracing.span_files import merge_traced
+from tracekit.formats.tracing.span_table import FIELDS, SpanTable
+from tracekit.formats.values import Values
+from tracekit.mappings.mapping import MappingFile
+from tracekit.mappings.rows import Table, chosen_rows
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.join import join
+from tracekit.trace.parquet import MAGIC, read_parquet
+from tracekit.trace.trace import Trace
+
+READERS = (otlp_json.FORMAT, otlp_protobuf.FORMAT, jaeger_json.FORMAT, zipkin.FORMAT)
+MILLISECOND = 10**6
+
+
+def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects) -> Table:
+    """A row for each span that the mapping selects. All values are text, since Zipkin has no other type.
+
+    Raises
+    ------
+    TracekitError: TK101, TK202; TK201 where the file has no spans, TK204 where the mapping selects none.
+    """
+    spans = SpanTable(join(merge_traced([_read(path) for path in paths])))
+    path = Path(spans.trace.path or paths[0])
+    rejects.counts.update(spans.trace.set_aside.counts)
+    rejects.first += spans.trace.set_aside.first
+    columns = spans.attributes() | {name: spans.text(name) for name in FIELDS}
+    columns["span.start"], columns["span.end"] = _intervals(*spans.times())
+    columns["span.source"] = spans.text("source")
+    columns["span.session"] = _sessions(columns["span.service"], columns["span.trace"].fill_null(""))
+    lines = np.where(spans.lines() > 0, spans.lines(), np.arange(len(spans)) + 1)
+    values = {name: Values.of_texts(column.cast(pa.string())) for name, column in columns.items()}
+    table = chosen_rows(Table(lines, columns["span.name"].fill_null(""), values), mapping.layout, path, rejects)
+    if not len(table):
+        raise TracekitError(
+            "TK204", "the mapping selects none of the spans", at=str(mapping.path),
+            found=f"the spans have {', '.join(table.names())}"[:400], help="check `only` and `ignore`",
+        )  # fmt: skip
+    return table
+
+
+def _intervals(start: pa.Array, end: pa.Array) -> tuple[pa.Array, pa.Array]:
+    """JavaScript's SDK rounds a start down to milliseconds and adds the exact duration: the true end may be later."""
+    whole_start, whole_end = (numbers_of(times.fill_null(0)) % MILLISECOND == 0 for times in (start, end))
+    return start, pc.add(end, (whole_start & ~whole_end) * MILLISECOND)
+
+
+def _sessions(services: pa.Array, requests: pa.Array) -> pa.Array:
+    """``shop/813fc60c``. Not a lane: that serves many users in turn, and none was promised the others' writes."""
+    short = pc.utf8_slice_codeunits(requests, -8)
+    unique = len(pc.unique(short)) == len(pc.unique(requests))
+    return pc.binary_join_element_wise(services, short if unique else requests, "/")
+
+
+def _read(path: Path) -> Trace:
+    with open_stream(path) as stream:
+        head = read_block(stream, 1 << 16, path)
+    if head.startswith(MAGIC):
+        return read_parquet(path)
+    for reader in READERS:
+        if reader.can_read(path, head):
+            return reader.read(path)[0]
+    raise TracekitError(
+        "TK201", "the mapping reads spans, but the file has none", at=str(path), found=first_line(head),
+        want=", ".join(reader.name for reader in READERS), help="for any other log, remove [spans] from the mapping",
+    )  # fmt: skip

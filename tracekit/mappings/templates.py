@@ -1,0 +1,74 @@
+"""Templates of log messages, such as ``became leader at term {term}``: their meanings and slots are columns."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.immutable import immutable_value
+from tracekit.formats.expressions import Expression, compile_expression
+from tracekit.formats.values import Values
+
+MEANING = "meaning"
+"""The column that holds the meaning of the template that a message fits."""
+UNFITTED = "@unfitted"
+"""The column that holds the messages that fit no template."""
+DURATION = r"\d+(?:\.\d+)? ?(?:ns|us|µs|ms|s)\b"
+QUOTED = r""""[^"]*"|'[^']*'"""
+_MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
+WORD = rf"[^{_MARKS}]*[^{_MARKS}.:!?-]"
+_VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}"
+_PART = re.compile(r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.", re.DOTALL)
+
+
+@immutable_value
+class Template:
+    """What messages of one shape mean; an empty meaning says that they mean nothing."""
+
+    text: str
+    meaning: str
+    expression: Expression
+
+
+def compile_template(text: str, meaning: str, at: str = "") -> Template:
+    """``{name}`` is a value and its column, ``{name,...}`` a list of values, ``{name...}`` a text.
+
+    ``{}`` skips a value, and ``...`` any text.
+
+    Raises
+    ------
+    TracekitError: TK203 if two slots have one name, or if the template is too long.
+    """
+
+    def translate(part: re.Match[str]) -> str:
+        if part["slot"] is not None:
+            value = {",...": f"(?:{_VALUE})(?:, ?{WORD})*", "...": ".+?"}.get(part["many"], _VALUE)
+            return f"(?<{part['slot']}>{value})" if part["slot"] else f"(?:{value})"
+        if part["any"]:  # it never splits a word: "locked ..." does not fit "lockedOut"
+            return r"(?:\W.*)?" if part.end() == len(text) else r"\W(?:.*?\W)?" if part.start() else r"(?:.*?\W)?"
+        return r"\s+" if part["space"] else re.escape(part[0])
+
+    return Template(text, meaning, compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), at))
+
+
+def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
+    """`MEANING`, `UNFITTED` and the slots, by the first template that fits. O(templates × distinct messages)."""
+    texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
+    left, nothing = np.ones(len(texts), np.bool_), pa.nulls(len(texts), pa.string())
+    columns = {MEANING: nothing}
+    for template in templates:
+        fits = left & template.expression.found_in(texts)
+        left &= ~fits
+        mask = pa.array(fits)
+        if template.meaning:
+            columns[MEANING] = pc.if_else(mask, template.meaning, columns[MEANING])
+        if names := template.expression.groups:
+            for name, found in zip(names, template.expression.extract(texts.filter(mask)).flatten(), strict=True):
+                columns[name] = pc.replace_with_mask(columns.get(name, nothing), mask, pc.utf8_trim(found, "\"'"))
+    columns[UNFITTED] = pc.if_else(pa.array(left), texts, None)
+    rows = pa.array(messages.codes, mask=~messages.present)
+    return {name: Values.of_texts(column.take(rows)) for name, column in columns.items()}
