@@ -7,10 +7,20 @@ TK4xx simulation, TK5xx recording real systems.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from enum import StrEnum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from tracekit.results import Result
+
+
+class ErrorKind(StrEnum):
+    """Errors that share a code but that callers must tell apart."""
+
+    UNKNOWN_FORMAT = "unknown-format"
+    EMPTY_FILE = "empty-file"
+    ALL_IGNORED = "all-lines-ignored"
+    """The mapping ignores every line, as it does in the log of an idle process."""
 
 
 class TracekitError(Exception):
@@ -21,7 +31,8 @@ class TracekitError(Exception):
     code: ``TK`` and three digits, stable between releases.
     summary: one sentence without a full stop.
     at: the place: a file, ``file, line 4``, an option.
-    found, want, help: what stood there, what may stand there, what to do next. Each may span lines.
+    found, want, help: what was there, what was expected, and what to do next. Each may span lines.
+    kind: narrows down the code, so that no caller has to read the summary.
     """
 
     def __init__(
@@ -33,6 +44,7 @@ class TracekitError(Exception):
         found: str | None = None,
         want: str | None = None,
         help: str | None = None,
+        kind: ErrorKind | None = None,
     ) -> None:
         super().__init__(summary)
         self.code = code
@@ -41,6 +53,7 @@ class TracekitError(Exception):
         self.found = found
         self.want = want
         self.help = help
+        self.kind = kind
 
     def __str__(self) -> str:
         lines = [f"error[{self.code}]: {self.summary}"]

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 from tracekit.base.words import count
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.format import Format
 from tracekit.inputs.samples import find_sample
 from tracekit.registry import formats
@@ -26,8 +26,6 @@ from tracekit.trace.trace import IGNORED, Trace
 HEAD, LONGEST_LINE = 1 << 16, 1 << 26
 UTF_16 = (b"\xff\xfe", b"\xfe\xff")
 NATIVE = "parquet"
-UNKNOWN = "unknown file format"
-EMPTY = "the file is empty"
 
 
 def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None = None) -> Trace:
@@ -213,7 +211,7 @@ def _named(name: str) -> Format:
 
 def _recognised(path: Path, head: bytes) -> Format:
     if not head:
-        raise TracekitError("TK201", EMPTY, at=str(path), want="a trace")
+        raise TracekitError("TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE)
     # A file may be one line of many megabytes: all of it is looked at only if its beginning does not tell.
     fitting = [f for f in formats().values() if f.can_read(path, head[:HEAD])]
     if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
@@ -237,7 +235,10 @@ def _recognised(path: Path, head: bytes) -> Format:
             "TK201", "the operations of this Jepsen history have no :process", at=str(path), found=first_line(head),
             help="add the client to each map, as in :process 0; it says which answer belongs to which call",
         )  # fmt: skip
-    raise TracekitError("TK201", UNKNOWN, at=f"{path}, line 1:  {first_line(head)}", help=suggest_mapping([path]))
+    raise TracekitError(
+        "TK201", "unknown file format", at=f"{path}, line 1:  {first_line(head)}", help=suggest_mapping([path]),
+        kind=ErrorKind.UNKNOWN_FORMAT,
+    )  # fmt: skip
 
 
 def suggest_mapping(paths: Sequence[Path]) -> str:

@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.paths import expand
-from tracekit.inputs.reading import EMPTY, UNKNOWN, read_span_files, suggest_mapping
+from tracekit.inputs.reading import read_span_files, suggest_mapping
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
@@ -106,13 +106,15 @@ class Inputs:
         return {log.declaring(self.config.settings(*of).complete, None): of for log, of in logs.items()}, failed
 
     def _is_harmless(self, path: str, error: TracekitError, beside_others: bool) -> bool:
-        from tracekit.mappings.mapped import ALL_IGNORED
-
-        if error.summary == ALL_IGNORED:  # the log of an idle process
+        if error.kind is ErrorKind.ALL_IGNORED:  # the log of an idle process
             return beside_others
         if self.config.settings(path).join:  # it was said to be a part of the run
             return False
-        return self.files[path] and error.summary in (UNKNOWN, EMPTY) and not ALWAYS_RECORDINGS & {*Path(path).suffixes}
+        return (
+            self.files[path]
+            and error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.EMPTY_FILE)
+            and not ALWAYS_RECORDINGS & {*Path(path).suffixes}
+        )
 
     def _join(self, logs: Origins, together: bool | None) -> Origins:
         if together is False or len(logs) < 2:
@@ -160,7 +162,11 @@ def _by_folder(logs: Origins, depth: int = 0) -> Iterator[Origins]:
 
 def _share_help(errors: Mapping[str, TracekitError]) -> None:
     """Logs of unknown formats, which are often the nodes of one run, have one way out for each kind."""
-    unknown = {Path(path): error for path, error in errors.items() if error.summary == UNKNOWN and Path(path).is_file()}
+    unknown = {
+        Path(path): error
+        for path, error in errors.items()
+        if error.kind is ErrorKind.UNKNOWN_FORMAT and Path(path).is_file()
+    }
     if len(unknown) > 1:
         from tracekit.mappings.drafts.infer import by_kind
 

@@ -8,7 +8,7 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.history.canonical import json_text, plain
 from tracekit.history.intervals import REQUIRED, Values, columns_of, trace_of_operations
 from tracekit.inputs.paths import expand
@@ -70,7 +70,6 @@ def _read_path(path: str, formats: Sequence[str]) -> Trace:
 
 def _read_logs(logs: Sequence[PathLike | Trace], formats: Sequence[str]) -> list[Trace]:
     from tracekit.formats.tracing.span_files import merge_traced
-    from tracekit.mappings.mapped import ALL_IGNORED
 
     paths = [file for log in logs if not isinstance(log, Trace) for file in expand(os.fspath(log))]
     spans = read_span_files(paths, formats)
@@ -79,7 +78,7 @@ def _read_logs(logs: Sequence[PathLike | Trace], formats: Sequence[str]) -> list
         try:
             traces += read_traces(path, formats)
         except TracekitError as error:  # beside other logs, one without events is that of an idle process
-            if error.summary != ALL_IGNORED or (path == paths[-1] and not traces):
+            if error.kind is not ErrorKind.ALL_IGNORED or (path == paths[-1] and not traces):
                 raise
     return merge_traced(traces, always=True)
 

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
 from tracekit.base.words import count
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.edn import dumps
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
 from tracekit.formats.times import nanoseconds, resolution
@@ -37,7 +37,6 @@ from tracekit.vocabulary import domain_fields
 TIMES = ("time_ns", "true_time_ns")
 MOMENTS = (*TIMES, "start", "end", "duration")
 SHOWN = 6
-ALL_IGNORED = "the mapping ignores every line of the file"
 WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "lines that the pattern matches"}
 
 
@@ -63,7 +62,10 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         paths = [column for source in mapping.sources for column in source.paths]
         table = read_table(data, mapping.layout, path, paths, rejects)
         if not len(table) and set(rejects.counts) == {IGNORED}:
-            raise TracekitError("TK201", ALL_IGNORED, at=str(path), help="look at its `ignore` and `only`")
+            raise TracekitError(
+                "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
+                help="look at its `ignore` and `only`",
+            )  # fmt: skip
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         return _apply(path, mapping, table, rejects)

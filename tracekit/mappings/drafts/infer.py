@@ -17,7 +17,7 @@ import pyarrow as pa
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.text import BINARY, Rejects, collector_paused, first_line, read_bytes
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.doubts import with_doubts
@@ -25,7 +25,7 @@ from tracekit.mappings.drafts.guesses import rank
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
 from tracekit.mappings.drafts.meanings import tables_of
 from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
-from tracekit.mappings.mapped import ALL_IGNORED, read_with
+from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import Layout, parse_mapping
 from tracekit.mappings.rows import DELIMITERS, FILE, PAIRS, PATH, TITLE, Table, read_table, stem
 from tracekit.mappings.shipped import FORMATS
@@ -119,7 +119,7 @@ def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
         try:
             traces.append(read_with(path, parsed, data))
         except TracekitError as error:
-            if error.summary != ALL_IGNORED or not (traces or left):  # an idle process is no mistake
+            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):  # an idle process is no mistake
                 raise
     return traces
 
