@@ -37,7 +37,7 @@ def test_the_other_end_of_a_message_names_its_peer() -> None:
 )
 def test_who_lacks_a_message_that_somebody_received_lacks_more(sends: str, covered: list[bool]) -> None:
     read = timeline(f"{sends}\n b receive hello message=2 peer=a")
-    assert read.covered.tolist() == covered
+    assert read.assumed_whole.processes.tolist() == covered
 
 
 @pytest.mark.parametrize(
@@ -51,7 +51,7 @@ def test_who_lacks_a_message_that_somebody_received_lacks_more(sends: str, cover
     ],
 )
 def test_whose_silence_says_that_no_message_arrived(events: str, records: list[bool]) -> None:
-    assert timeline(events).records_receipts("ask").tolist() == records
+    assert timeline(events).assumed_whole.records_receipts("ask").tolist() == records
 
 
 def test_the_total_order_decides_where_a_process_records_no_answers() -> None:

@@ -19,7 +19,7 @@ from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES
 from tracekit.rules.facts import Facts
 from tracekit.rules.fields import not_recorded
-from tracekit.rules.gaps import ANYBODY, Silence
+from tracekit.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.rules.past import Past
 from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.rules.table import Table
@@ -90,7 +90,7 @@ class Broadcasts(Timeline):
         if len(unique(self.process[self.broadcast.at])) < (self.trace.run.n or np.inf):
             return "not every process is known to record its broadcasts (`n` in tracekit.run says how many there are)"
         name = self.texts("name")[self.broadcast.at[:1]]
-        return Silence(self.execution).explains(Kind.INTERNAL, np.array([ANYBODY]), name)[1]
+        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0])) or ""
 
 
 @rule(Broadcasts, "broadcast.integrity", "delivery", "broadcast.message", method="deliveries, by process and message")

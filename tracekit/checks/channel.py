@@ -19,7 +19,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Origin
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import Silence
+from tracekit.rules.gaps import DeclaredWhole, earlier_receipts
 from tracekit.rules.rows import Codes, Rows
 from tracekit.rules.rule import Finding, never, rule, together
 from tracekit.trace.columns import AnyColumn, ListColumn
@@ -46,7 +46,7 @@ class Channels(Rows):
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        self.silence = execution.derive(Silence)
+        self.declared_whole = execution.derive(DeclaredWhole)
 
     def missing(self, kind: Kind, rows: Int64) -> tuple[Bool, str]:
         """Which messages may have another end, a `kind`, that is not recorded; and why. rows: of the end that is."""
@@ -54,7 +54,9 @@ class Channels(Rows):
         if self.messages.identified and len(nameless):
             return np.full(len(rows), True), f"{len(nameless):,} {kind.label}s carry no message id"
         process, name = np.asarray(self.peer[rows], np.int64), self.trace.get("name")
-        return self.silence.explains(kind, process, np.full(len(rows), -1) if name is None else name.values[rows])
+        names = np.full(len(rows), -1) if name is None else name.values[rows]
+        possible, why = self.declared_whole.may_be_missing(kind, process, names)
+        return possible, why or ""
 
     def channel(self, sender: Codes, receiver: Codes) -> Int64:
         """A number for each channel."""
@@ -300,9 +302,10 @@ def fifo(c: Channels) -> Finding:
     def describe(i: int) -> Violation:
         return _overtaken(c, receipts[late[i]], receipts[before[late[i]]])
 
+    earlier = c.execution.derive(earlier_receipts)
     return never(
-        receipts[late], describe, bool(c.silence.unseen_receipts),
-        f"it may have been received before as well: {c.silence.unseen_receipts}", examined=len(receipts), facts=facts,
+        receipts[late], describe, bool(earlier),
+        f"it may have been received before as well: {earlier}", examined=len(receipts), facts=facts,
         remark=remark, reasons=() if len(receipts) else ("no message was received that was sent only once",),
     )  # fmt: skip
 

@@ -19,7 +19,7 @@ from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES
 from tracekit.rules.facts import Facts, differing
 from tracekit.rules.fields import not_recorded
-from tracekit.rules.gaps import ANYBODY, Silence
+from tracekit.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -90,7 +90,7 @@ class Consensus(Timeline):
         if len(self.inputs) < len(begins):
             return "some inputs lack their value or their instance"
         name = self.texts("name")[begins[:1]]
-        return Silence(self.execution).explains(Kind.INTERNAL, np.array([ANYBODY]), name)[1]
+        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0])) or ""
 
 
 @rule(Consensus, "consensus.agreement", "decision", "consensus.value", method="decisions, by instance")

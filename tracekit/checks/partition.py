@@ -223,8 +223,8 @@ def order(p: Partitions) -> Finding:
     """From one assignment to the next, a consumer gets the records of a partition in the order of their offsets."""
     got = p.delivered
     back = np.flatnonzero(p.follows & (np.diff(got.offset) < 0)) + 1
-    overtaken, ends = _overtaken(p, back), [p.trace.run.coverage.get(name, {}) for name in p.trace.processes]
-    proven = overtaken & all(end.get("start") and end.get("end") for end in ends)
+    overtaken = _overtaken(p, back)
+    proven = overtaken & p.gaps.declared_whole.issuperset(p.trace.processes)
     sure = got.held[back] | proven
 
     def describe(i: int) -> Violation:

@@ -12,7 +12,7 @@ from tracekit.order.expressions import fields_of, parse
 from tracekit.order.predicates import Detection, definitely, possibly
 from tracekit.results import CheckResult, Violation
 from tracekit.rules.check import check
-from tracekit.rules.gaps import may_miss_events
+from tracekit.rules.gaps import Gaps, gap_or_open_end
 
 SHOWN = 20
 """Processes that a witness shows."""
@@ -43,19 +43,18 @@ def inevitable(execution: Execution, options: Options) -> CheckResult:
 def _set_aside(execution: Execution, text: str) -> str:
     """Why rows or fields that could not be read may change any answer."""
     order = {"message", "vclock", "peer", "time_ns"}
-    return execution.trace.set_aside.describe_relevant(lambda name: name in text or name in order)
+    return execution.derive(Gaps).skipped(lambda name: name in text or name in order) or ""
 
 
 def _missing_message(execution: Execution, found: Detection) -> str:
     """Why a message that is not known as one may rule out the state that was found."""
-    coverage = execution.trace.run.coverage
-    late = sorted(name for name, ends in coverage.items() if ends.get("start") is False)
+    late = sorted(execution.derive(Gaps).late_starts)
     return f"the start of {listed(late[:3])} is not recorded" if late else unjoined(execution.happens_before, found.cut)
 
 
 def _missing_event(execution: Execution, text: str) -> str:
     """Why an event that is not recorded may have fulfilled the expression, or a message made certain that it was."""
-    if missing := may_miss_events(execution):
+    if missing := gap_or_open_end(execution):
         return missing
     unknown = unjoined(execution.happens_before)
     # What no order of events reaches, no message can make certain

@@ -17,6 +17,7 @@ from tracekit.base.words import clock_reading, count, duration
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
 from tracekit.execution import Execution
 from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.rules.gaps import earlier_receipts
 from tracekit.rules.rows import Codes
 from tracekit.rules.rule import Finding, rule, together
 from tracekit.trace.columns import AnyColumn, Column
@@ -128,7 +129,7 @@ def in_time(d: Delays) -> Iterator[Finding]:
     why = "nobody declared how far the clocks of its sender and its receiver differ (bounds.skew_ns)"
     yield Finding(total - len(unjudged), undecided=unjudged, why=why)
     late = found.at[d.too_long(found.sent, found.sent + found.delay, sender, receiver)]
-    earlier = d.silence.unseen_receipts
+    earlier = d.execution.derive(earlier_receipts)
     why = f"it was late, unless it had been received before as well: {earlier}"
     stable = bounds.get("gst_ns")
     since = "." if stable is None else f", from {duration(stable)} on."

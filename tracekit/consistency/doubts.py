@@ -24,7 +24,7 @@ from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.rules.check import check
-from tracekit.rules.gaps import cut_off, gaps_in_seq
+from tracekit.rules.gaps import Gaps
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
@@ -80,13 +80,13 @@ def doubts_of(execution: Execution) -> Doubts:
         missing.append((f"the last events of {listed(early[:3])} are not recorded", since))
     if absent := _absent_clients(execution):
         missing.append((f"nothing is recorded of {listed(absent[:3])}", ALWAYS))
-    if gaps := gaps_in_seq(execution, operations.process):
+    if gaps := execution.derive(Gaps).in_seq(operations.process):
         order = execution.program_order
         rows = order.gaps(trace)
         before = order.rows[np.maximum(order.starts[trace.process[rows]] + order.index[rows] - 1, 0)]
         known = np.minimum(moment[before], moment[rows] - 1)  # a clock may tick too slowly to tell the two apart
         missing.append((gaps, int(np.where(order.index[rows] > 0, known, ALWAYS).min())))
-    if why := cut_off(execution):
+    if why := execution.derive(Gaps).cut_file:
         missing.append((why, min(int(moment[trace.process == code].max()) for code in clients.values())))
     reasons = (f"{spoiled}: they may belong to operations",) if spoiled else ()
     return Doubts(tuple(missing), reasons, bool(late))
@@ -157,7 +157,7 @@ def _weighed(execution: Execution, options: Options, found: CheckResult, judge: 
         shown = found.violations[0].summary if found.violations else "It is violated as recorded."
         facts = {name: fact for name, fact in found.facts.items() if name != "violated_keys"}
         reasons = (*found.reasons, f"{shown} But {why}, which may explain it.", *doubts.reasons)
-        tried = (*found.tried, COMPLETE) if cut_off(execution) else found.tried
+        tried = (*found.tried, COMPLETE) if execution.derive(Gaps).cut_file else found.tried
         return replace(
             found, violations=(), violations_total=0, reasons=reasons, facts=facts, tried=tried,
             suspected=found.violations[:1],

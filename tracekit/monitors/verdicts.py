@@ -9,10 +9,8 @@ from functools import partial
 from itertools import islice
 from typing import Any
 
-import numpy as np
-
-from tracekit.base.arrays import isin, unique
 from tracekit.base.plugins import describe_failure
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Budget, Execution, Options
@@ -25,9 +23,8 @@ from tracekit.monitors.search import Search
 from tracekit.monitors.specification import Specification
 from tracekit.results import CheckResult, Violation
 from tracekit.rules.check import Check
-from tracekit.rules.gaps import cut_off, gaps_in_seq
+from tracekit.rules.gaps import Gaps, visible_gap
 from tracekit.trace.columns import texts_of
-from tracekit.trace.schema import Kind
 
 Monitor = Rule | type[Specification]
 
@@ -39,7 +36,7 @@ PATIENCE, GRACE_S = 5, 30.0
 class Findings:
     """What a monitor has found so far. missing: why events may be missing that would explain a violation."""
 
-    missing: str
+    missing: Statement | None
     result: CheckResult = field(default_factory=CheckResult)
     listed: int = Options.listed
 
@@ -75,7 +72,7 @@ def as_check(name: str, monitor: Monitor) -> Check:
             return True
 
     def run(execution: Execution, options: Options) -> CheckResult:
-        findings, seconds = Findings(""), min(PATIENCE * options.budget_s + GRACE_S, 1e8)
+        findings, seconds = Findings(None), min(PATIENCE * options.budget_s + GRACE_S, 1e8)
         try:
             events = execution.derive(chosen)
             if not events:
@@ -172,35 +169,12 @@ def _windows(
 
 
 def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
-    """No findings yet, but for the flaws of the recording."""
-    trace = execution.trace
-    spoiled = trace.set_aside.describe_relevant(lambda field: True)
-    if not spoiled and any(map(is_operation, events)):
-        spoiled = next((f"the history has a flaw ({flaw})" for flaw in execution.operations.problems), "")
-    missing = spoiled or gaps_in_seq(execution) or cut_off(execution) or _missing_send(execution)
-    if trace.run.partial:
-        missing = f"the start or end of {min(trace.run.partial)} is not recorded"
-    elif len(unique(trace.process)) < (trace.run.n or 0):
-        missing = f"not all {trace.run.n} nodes are recorded"
-    elif len(execution.happens_before.unordered):
-        missing = f"it is not known what happens before {trace.event(int(execution.happens_before.unordered[0]))}"
-    return Findings(
-        missing, CheckResult({"events": len(events)}, reasons=(spoiled,) if spoiled else ()), execution.options.listed
-    )
-
-
-def _missing_send(execution: Execution) -> str:
-    """The sign of a missing log: a receive without its send, though other sends of that name are recorded.
-
-    Requests from clients that record nothing are no such sign.
-    """
-    trace = execution.trace
-    names, ids = trace.get("name"), trace.get("message")
-    if names is None or ids is None:
-        return ""
-    rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (execution.messages.send_of < 0))
-    rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
-    return f"the send of what {trace.event(int(rows[0]))} received is not recorded" if len(rows) else ""
+    """Starts the findings with the flaws of the recording."""
+    unreadable = execution.derive(Gaps).skipped(lambda field: True)
+    if not unreadable and any(map(is_operation, events)) and (flaws := execution.operations.problems):
+        unreadable = Statement(Why.CONTRADICTORY, f"the history has a flaw ({next(iter(flaws))})")
+    result = CheckResult({"events": len(events)}, reasons=(unreadable,) if unreadable else ())
+    return Findings(visible_gap(execution, unreadable), result, execution.options.listed)
 
 
 def _nothing_fits(execution: Execution, patterns: Sequence[Pattern]) -> str:

@@ -1,153 +1,401 @@
-"""Whose silence means something: why a process may have done what it does not record."""
+"""What a recording lacks, and when the absence of an event proves that it did not happen.
+
+`Gaps` states the facts: skipped rows, gaps in `seq`, a file that may be cut, logs that start late or end early, and
+absent processes. No check reads `run.coverage`, `run.partial` or `trace.complete` itself.
+
+A log that was cut usually looks just like one that was not, so a check must choose between two policies:
+
+=============== ================================================= ==================================================
+policy          a log counts as whole                             the price
+=============== ================================================= ==================================================
+`DeclaredWhole` only if the run declares its start and its end,   Without the declaration, a violation that rests on
+                and nothing shows a gap                           an absent event is UNKNOWN.
+`AssumedWhole`  unless the run or the recording shows otherwise   The rule must rule out a cut log by its own
+                                                                  evidence, or it raises false alarms.
+=============== ================================================= ==================================================
+
+`Timeline.records` uses the first. The second has to be asked for by name: `Timeline.assumed_whole`.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
 from functools import cached_property
-from typing import Any
+from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.order.recovered import own_components
 from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.trace import Trace
 
-ANYBODY = -1
-PLACES = ("message", "peer", "seq")
-
-
-def gaps_in_seq(execution: Execution, processes: NDArray[np.integer[Any]] | None = None) -> str:
-    """Where places (seq) show that events were not recorded; empty where none do. processes: codes; None: all."""
-    trace = execution.trace
-    rows = execution.program_order.gaps(trace)
-    if processes is not None:
-        rows = rows[isin(trace.process[rows], processes)]
-    if not len(rows):
-        return ""
-    where = f"before {trace.event(int(rows[0]))}" + (f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else "")
-    return f"events {where} are not recorded (gaps in seq)"
+ANY_PROCESS = -1
+"""In place of a process code: the event could be at any process."""
+MATCHING_FIELDS = ("message", "peer", "seq")
+"""Fields that tie an event to its position and to the other end of its message."""
 
 
-def missing_rows(execution: Execution) -> int | None:
-    """How many events are visibly missing: set aside, or left out of places (seq). None: fields were set aside."""
-    trace, program = execution.trace, execution.program_order
-    if any(entry.field is not None for entry in trace.set_aside.first):
-        return None
-    left_out = 0 if program.counted else int(np.maximum(program.steps(trace) - 1, 0).sum())
-    return trace.set_aside.count + left_out
+def missing(sentence: str, **facts: Any) -> Statement:
+    """The reason that events which are not recorded could decide a check."""
+    return Statement(Why.EVENTS_MISSING, sentence, **facts)
 
 
-def cut_off(execution: Execution) -> str:
-    """Why some process's last events may be missing though later ones of others are there; empty where that cannot be.
+def without_gaps(trace: Trace) -> Trace:
+    """The trace without its cut ends and declared gaps. Use it on a part that is known to lack nothing."""
+    return replace(trace, complete=True, run=replace(trace.run, coverage={}))
 
-    A file without the mark of its end may have lost that. One that was written as things happened has then lost what
-    nothing recorded follows from; not so several logs behind each other. They show by each process's rows standing
-    together, or by a receive before its send.
+
+class Gaps:
+    """The facts about what a recording lacks. Get them with ``execution.derive(Gaps)``.
+
+    Attributes
+    ----------
+    marked_complete: whether the file has its end marker, or the user said that it is complete.
+    late_starts, early_ends: processes whose first or last events are declared missing, in the order of declaration.
+    declared_starts, declared_ends: processes whose first or last events are declared recorded.
+    declared_whole: processes of which both are declared recorded.
+    partial: processes that start late or end early.
     """
-    trace = execution.trace
-    if trace.complete:
-        return ""
-    blocks = np.count_nonzero(np.diff(trace.process)) + 1 == len(unique(trace.process)) > 1
-    rows = execution.messages.receives
-    if blocks or bool((execution.messages.send_of[rows] > rows).any()):
-        return "the file is not marked complete, and does not stand in the order in which things happened"
-    return ""
-
-
-def may_miss_events(execution: Execution) -> str:
-    """Why any event may be missing from the recording; empty where none can be. See also `tracekit.rules.gaps`."""
-    trace = execution.trace
-    if trace.set_aside.count:
-        return f"{trace.set_aside.count:,} rows or fields were set aside"
-    if not trace.complete:
-        return "the file is not marked complete"
-    if trace.run.partial:
-        return f"the start or end of {', '.join(sorted(trace.run.partial)[:3])} is not recorded"
-    return gaps_in_seq(execution)
-
-
-class Silence:
-    """The absence of an event is evidence only at a process that is declared recorded from start to end, of which
-    nothing is missing in between, and which records other events of that sort."""
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
-        self._known: dict[tuple[int, Kind, int], str] = {}
+        coverage = self.trace.run.coverage
+        self.marked_complete = self.trace.complete
+        self.late_starts = tuple(name for name, ends in coverage.items() if not ends.get("start", True))
+        self.early_ends = tuple(name for name, ends in coverage.items() if not ends.get("end", True))
+        self.declared_starts = frozenset(name for name, ends in coverage.items() if ends.get("start"))
+        self.declared_ends = frozenset(name for name, ends in coverage.items() if ends.get("end"))
+        self.declared_whole = self.declared_starts & self.declared_ends
+        self.partial = self.trace.run.partial
 
-    def explains(self, kind: Kind, process: Int64, name: Int64) -> tuple[Bool, str]:
-        """Which of some events may have happened though they are not recorded, and why the first of these may.
+    # Skipped rows
 
-        process, name: where each would be (`ANYBODY`: not known), and its name as a code; -1: none.
-        """
-        pairs, which = np.unique(np.stack([process, name]), axis=1, return_inverse=True)
-        why = [self._excuse(int(p), kind, int(n)) for p, n in pairs.T]
-        may = np.array([bool(reason) for reason in why], np.bool_)[which.reshape(-1)]
-        return may, why[which.reshape(-1)[may.argmax()]] if len(may) else ""
+    def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
+        """Describes the skipped rows, and the skipped values of the fields for which `matters` is true."""
+        sentence = self.trace.set_aside.describe_relevant(matters)
+        return Statement(Why.INPUT_SKIPPED, sentence) if sentence else None
 
-    def _excuse(self, process: int, kind: Kind, name: int) -> str:
-        """Why such an event may be missing; empty where it cannot."""
-        if process == ANYBODY:
-            everybody = [p for p, name in enumerate(self.trace.processes) if name != NEMESIS]
-            return next(filter(None, (self._excuse(p, kind, name) for p in everybody)), "")
-        key = process, kind, name
-        if key not in self._known:
-            self._known[key] = self._everywhere or self._of_process(process) or self._of_sort(process, kind, name)
-        return self._known[key]
+    def field_skipped(self, name: str) -> bool:
+        """Whether a value of this field is known to have been skipped."""
+        return any(entry.field == name for entry in self.trace.set_aside.first)
 
-    @cached_property
-    def declared_whole(self) -> Bool:
-        """Shape (processes,): which are declared recorded from start to end, where no row was set aside."""
-        sound = self.trace.complete and not self.trace.set_aside.describe_relevant(lambda name: False)
-        ends = [self.trace.run.coverage.get(name, {}) for name in self.trace.processes]
-        return np.array([bool(sound and end.get("start") and end.get("end")) for end in ends], np.bool_)
+    # Gaps in seq
 
     @cached_property
-    def unseen_receipts(self) -> str:
-        """Why a message may have been received before its first recorded receipt; empty where all receipts are recorded
-        or channels are declared to deliver each message once."""
-        trace, nameless = self.trace, self.execution.messages.nameless[1]
-        if trace.run.channels.get("reliable"):
-            return ""
-        late = sorted(name for name, ends in trace.run.coverage.items() if ends.get("start") is False)
-        return (
-            trace.set_aside.describe_relevant(lambda name: name in ("message", "seq"))
-            or (f"{count(len(nameless), 'receive')} without a message id" if len(nameless) else "")
-            or (f"the start of {', '.join(late[:3])} is not recorded" if late else gaps_in_seq(self.execution))
-        )
-
-    @cached_property
-    def _everywhere(self) -> str:
-        spoiled = self.trace.set_aside.describe_relevant(lambda name: name in PLACES)
-        return spoiled or ("" if self.trace.complete else "the file is not marked complete")
-
-    def _of_process(self, process: int) -> str:
-        rows = self.execution.program_order.of_process(process) if process >= 0 else ()
-        if not len(rows):
-            return "nothing is recorded of its process"
-        name = self.trace.processes[process]
-        ends = self.trace.run.coverage.get(name, {})
-        if not (ends.get("start") and ends.get("end")):
-            return f"the start or end of {name} may not be recorded (`coverage` in tracekit.run declares that it is)"
-        gaps = self._gaps[self.trace.process[self._gaps] == process]
-        if len(gaps):
-            return f"events before {self.trace.event(int(gaps[0]))} are not recorded (gaps in seq)"
-        counted = self._own[rows] > np.arange(len(rows)) + 1
-        return f"the vector clock of {name} counts events that are not recorded" if counted.any() else ""
-
-    @cached_property
-    def _gaps(self) -> Int64:
+    def rows_after_gap(self) -> Int64:
+        """The rows whose `seq` jumps, in ascending order. The events just before them are not recorded."""
         return self.execution.program_order.gaps(self.trace)
 
+    def in_seq(self, processes: NDArray[np.integer[Any]] | None = None) -> Statement | None:
+        """Describes the gaps in `seq` of the processes with these codes, or of all processes."""
+        rows = self.rows_after_gap
+        if processes is not None:
+            rows = rows[isin(self.trace.process[rows], processes)]
+        if not len(rows):
+            return None
+        more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
+        return missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
+
     @cached_property
-    def _own(self) -> Int64:
+    def missing_row_count(self) -> int | None:
+        """How many events were skipped or left out of `seq`. None if fields were skipped, which no count describes."""
+        trace, program = self.trace, self.execution.program_order
+        if any(entry.field is not None for entry in trace.set_aside.first):
+            return None
+        left_out = 0 if program.counted else int(np.maximum(program.steps(trace) - 1, 0).sum())
+        return trace.set_aside.count + left_out
+
+    # The end of the file
+
+    @property
+    def unmarked_file(self) -> Statement | None:
+        """Says so if the file has no end marker."""
+        return None if self.marked_complete else missing("the file is not marked complete")
+
+    @cached_property
+    def cut_file(self) -> Statement | None:
+        """Why a process's last events may be missing although later events of other processes are there.
+
+        Any file without an end marker may be truncated. That is harmless if it was written as things happened, because
+        no recorded event depends on a lost one. It is not harmless for concatenated logs, which show in two ways: the
+        rows of each process are contiguous, or a receive comes before its send.
+        """
+        if self.marked_complete:
+            return None
+        process, messages = self.trace.process, self.execution.messages
+        contiguous = np.count_nonzero(np.diff(process)) + 1 == len(unique(process)) > 1
+        if contiguous or bool((messages.send_of[messages.receives] > messages.receives).any()):
+            return missing("the file is not marked complete, and does not stand in the order in which things happened")
+        return None
+
+    # Absent processes
+
+    @cached_property
+    def absent_processes(self) -> frozenset[str]:
+        """Processes that the run names and that have no event, unless their coverage says that they were idle."""
+        trace, coverage = self.trace, self.trace.run.coverage
+        eventless = np.flatnonzero(np.bincount(trace.process, minlength=len(trace.processes)) == 0)
+        named = {trace.processes[code] for code in eventless} | set(coverage).difference(trace.processes)
+        idle = set(coverage) - self.partial
+        return frozenset(named - idle - {NEMESIS})
+
+    @property
+    def too_few_nodes(self) -> Statement | None:
+        """Says so if fewer processes have events than the run declares."""
+        declared = self.trace.run.n or 0
+        return missing(f"not all {declared} nodes are recorded") if len(unique(self.trace.process)) < declared else None
+
+    @property
+    def lost_send(self) -> Statement | None:
+        """Describes a receive without a send, if other sends of that name are recorded: the sign of a missing log.
+
+        Requests from clients that record nothing do not count.
+        """
+        trace = self.trace
+        names, ids = trace.get("name"), trace.get("message")
+        if names is None or ids is None:
+            return None
+        rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
+        rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
+        return missing(f"the send of what {trace.event(int(rows[0]))} received is not recorded") if len(rows) else None
+
+
+class DeclaredWhole:
+    """The safe policy. Get it with ``execution.derive(DeclaredWhole)``.
+
+    The absence of an event is evidence only at a process that is declared recorded from start to end, that has no gap
+    in between, and that records other events of the same sort.
+    """
+
+    def __init__(self, execution: Execution) -> None:
+        self.execution, self.trace, self.gaps = execution, execution.trace, execution.derive(Gaps)
+        self._reasons: dict[tuple[int, Kind, int], Statement | None] = {}
+
+    @cached_property
+    def nothing_skipped(self) -> Bool:
+        """Shape (processes,): which are declared whole, in a complete file of which no row was skipped."""
+        intact = self.gaps.marked_complete and not self.gaps.skipped(lambda field: False)
+        return _among(self.trace.processes, self.gaps.declared_whole) & intact
+
+    def why_incomplete(self, process: int) -> Statement | None:
+        """Why any event of the process with this code may be missing; None if its log is whole."""
+        return self._file_gap or self._log_gap(process)
+
+    def may_be_missing(self, kind: Kind, process: Int64, name: Int64) -> tuple[Bool, Statement | None]:
+        """Which of some unrecorded events may have happened anyway, and the reason for the first one that may have.
+
+        process: where each event would be, or `ANY_PROCESS`.
+        name: the code of each event's name, or -1 if it has none.
+        """
+        pairs, pair_of = np.unique(np.stack([process, name]), axis=1, return_inverse=True)
+        pair_of = pair_of.reshape(-1)
+        reasons = [self.why_missing(kind, int(p), int(n)) for p, n in pairs.T]
+        possible = np.array([reason is not None for reason in reasons], np.bool_)[pair_of]
+        return possible, reasons[pair_of[possible.argmax()]] if len(possible) else None
+
+    def why_missing(self, kind: Kind, process: int, name: int) -> Statement | None:
+        """Why one unrecorded event may have happened anyway; None if it cannot have. See `may_be_missing`."""
+        if process == ANY_PROCESS:
+            codes = [code for code, process_name in enumerate(self.trace.processes) if process_name != NEMESIS]
+            return next(filter(None, (self.why_missing(kind, code, name) for code in codes)), None)
+        key = process, kind, name
+        if key not in self._reasons:
+            self._reasons[key] = self.why_incomplete(process) or self._unrecorded_sort(process, kind, name)
+        return self._reasons[key]
+
+    @cached_property
+    def _file_gap(self) -> Statement | None:
+        return self.gaps.skipped(lambda field: field in MATCHING_FIELDS) or self.gaps.unmarked_file
+
+    def _log_gap(self, process: int) -> Statement | None:
+        rows = self.execution.program_order.of_process(process) if process >= 0 else ()
+        if not len(rows):
+            return missing("nothing is recorded of its process")
+        name = self.trace.processes[process]
+        if name not in self.gaps.declared_whole:
+            hint = "`coverage` in tracekit.run declares that it is"
+            return missing(f"the start or end of {name} may not be recorded ({hint})")
+        jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
+        if len(jumps):
+            return missing(f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)")
+        if (self._own_clock[rows] > np.arange(len(rows)) + 1).any():
+            return missing(f"the vector clock of {name} counts events that are not recorded")
+        return None
+
+    @cached_property
+    def _own_clock(self) -> Int64:
         return own_components(self.trace)
 
-    def _of_sort(self, process: int, kind: Kind, name: int) -> str:
+    def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
         trace, names, who = self.trace, self.trace.get("name"), self.trace.processes[process]
         if names is None or name < 0:
-            return f"{who} may leave out some sort of messages (they have no `name`)"
+            return missing(f"{who} may leave out some sort of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
-            return ""
-        return f"{who} records no {kind.label} of {names.text(name)}"
+            return None
+        return missing(f"{who} records no {kind.label} of {names.text(name)}")
+
+
+class Events(Protocol):
+    """The part of a `Timeline` that `AssumedWhole` reads. Each member is described there."""
+
+    execution: Execution
+    rows: Int64
+    process: Int64
+    first: Bool
+
+    @cached_property
+    def names(self) -> tuple[str, ...]:
+        """The names of all processes."""
+
+    @cached_property
+    def peer(self) -> Int64:
+        """The process at the other end of each message."""
+
+    def texts(self, column: str) -> Int64:
+        """A column of strings as codes."""
+
+    def named(self, *names: str) -> Bool:
+        """Which events have one of these names."""
+
+    def kind(self, *kinds: Kind) -> Bool:
+        """Which events have one of these kinds."""
+
+    def shows(self, events: Bool) -> Bool:
+        """Which processes have one of these events."""
+
+
+class AssumedWhole:
+    """The bold policy: a log is whole unless something shows that it is not. Get it as `Timeline.assumed_whole`.
+
+    It decides more, because few recordings declare their coverage. But it cannot see a log that was cut at either end
+    without notice, so a rule that uses it needs other evidence against that, such as `Timeline.starts_with`.
+
+    Every array has one entry for each of `Timeline.names`.
+    """
+
+    def __init__(self, timeline: Events) -> None:
+        self.timeline, self.execution, self.gaps = timeline, timeline.execution, timeline.execution.derive(Gaps)
+
+    @cached_property
+    def processes(self) -> Bool:
+        """Processes that have events, and of which nothing shows that their start or end is missing."""
+        timeline = self.timeline
+        suspect = _among(timeline.names, self.gaps.partial) | self.may_end_early | self.lost_sends
+        return timeline.shows(timeline.first) & ~suspect
+
+    @cached_property
+    def may_end_early(self) -> Bool:
+        """Processes whose last events may be missing although later events of others are there."""
+        return _among(self.timeline.names, self.gaps.early_ends) | (self.gaps.cut_file is not None)
+
+    @cached_property
+    def lost_sends(self) -> Bool:
+        """Processes that lack the send of a received message but record others of that name, so they may lack more."""
+        timeline = self.timeline
+        name, orphans = timeline.texts("name"), np.zeros(len(timeline.rows), np.bool_)
+        orphans[self.execution.messages.orphans] = True
+        lost, sent = orphans[timeline.rows] & (timeline.peer >= 0), timeline.kind(Kind.SEND)
+        sender = timeline.peer[lost]
+        records_others = isin(_pair_codes(sender, name[lost]), _pair_codes(timeline.process[sent], name[sent]))
+        return isin(np.arange(len(timeline.names)), sender[records_others])
+
+    def records(self, events: Bool) -> Bool:
+        """Processes that are assumed whole and have one of these events, which shows that they record that sort."""
+        return self.processes & self.timeline.shows(events)
+
+    def records_receipts(self, message: str, response: str = "") -> Bool:
+        """Processes that appear to record every receipt of messages with this name."""
+        return self.processes & (self.receipts_unrecorded_from(message, response) > len(self.timeline.rows))
+
+    def receipts_unrecorded_from(self, message: str, response: str = "") -> Int64:
+        """The position from which each process may have received such messages without recording them.
+
+        It lies beyond the end of the timeline if the process records some receipts, if no such message was sent to it,
+        or if it never sends the `response` that a receipt would cause.
+        """
+        timeline, processes = self.timeline, np.arange(len(self.timeline.names))
+        process, peer = timeline.process, timeline.peer
+        sends, receives = timeline.kind(Kind.SEND), timeline.kind(Kind.RECEIVE)
+        named, positions = timeline.named(message), np.full(len(processes), len(timeline.rows) + 1)
+        sent, received = named & sends, named & receives
+        if not (sent | received).any():
+            return positions
+        unrecorded = ~isin(processes, process[received])
+        responses = timeline.named(response)
+        if responses.any():
+            responders = np.append(process[responses & sends], peer[responses & receives])
+            unrecorded &= isin(processes, responders) | (responders < 0).any()
+        # A send that is not recorded, or that names no receiver, may have gone to anyone at any time.
+        senders, receivers = unique(process[sent]), unique(peer[sent])
+        if not len(senders) or (receivers < 0).any() or not isin(peer[received], senders).all():
+            return np.where(unrecorded, 0, positions)
+        if not self.processes[senders].all():
+            return np.where(unrecorded, 0, positions)
+        for receiver in receivers[unrecorded[receivers] & (receivers < len(self.execution.trace.processes))]:
+            to_receiver = np.flatnonzero(sent & (peer == receiver))
+            first_sends = to_receiver[np.unique(process[to_receiver], return_index=True)[1]]
+            earlier = self.execution.happens_before.frontiers(timeline.rows[first_sends])[:, receiver].min()
+            positions[receiver] = self.execution.program_order.starts[receiver] + earlier
+        return positions
+
+
+# The assumed-whole policy for the run as a whole, for checks that cannot tell which process matters.
+
+
+def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement | None:
+    """Any sign that events are missing, or None.
+
+    unreadable: what the caller could not read. It is reported unless whole processes or their order are missing.
+    """
+    gaps, unordered = execution.derive(Gaps), execution.happens_before.unordered
+    if gaps.partial:
+        return missing(f"the start or end of {min(gaps.partial)} is not recorded")
+    if too_few := gaps.too_few_nodes:
+        return too_few
+    if len(unordered):
+        event = execution.trace.event(int(unordered[0]))
+        return Statement(Why.ORDER_UNKNOWN, f"it is not known what happens before {event}")
+    return unreadable or gaps.in_seq() or gaps.cut_file or gaps.lost_send
+
+
+def gap_or_open_end(execution: Execution) -> Statement | None:
+    """Why some event may be missing, even after the last recorded one; None if the file is complete and has no gap."""
+    gaps = execution.derive(Gaps)
+    if skipped := execution.trace.set_aside.count:
+        return Statement(Why.INPUT_SKIPPED, f"{skipped:,} rows or fields were set aside")
+    if gaps.marked_complete and gaps.partial:
+        return missing(f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded")
+    return gaps.unmarked_file or gaps.in_seq()
+
+
+def earlier_receipts(execution: Execution) -> Statement | None:
+    """Why a message may have been received before its first recorded receipt.
+
+    None if every receipt appears to be recorded, or if the channels are declared to deliver each message once.
+    """
+    gaps, nameless = execution.derive(Gaps), execution.messages.nameless[1]
+    if execution.trace.run.channels.get("reliable"):
+        return None
+    if skipped := gaps.skipped(lambda field: field in ("message", "seq")):
+        return skipped
+    if len(nameless):
+        return Statement(Why.FIELD_MISSING, f"{count(len(nameless), 'receive')} without a message id")
+    if gaps.late_starts:
+        return missing(f"the start of {', '.join(sorted(gaps.late_starts)[:3])} is not recorded")
+    return gaps.in_seq()
+
+
+def _among(names: Sequence[str], chosen: Collection[str]) -> Bool:
+    members = set(chosen)
+    return np.array([name in members for name in names], np.bool_)
+
+
+def _pair_codes(first: Int64, second: Int64) -> Int64:
+    """One code for each pair of 32-bit codes."""
+    return (first << 32) + second

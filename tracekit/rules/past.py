@@ -31,7 +31,7 @@ class Past:
     by_messages: whether happens-before decides; else the column `index` does.
     whole: whether no missing message could add to it.
     unheard: answers that somebody must have received, and of which no receipt is recorded anywhere.
-    receipts_unrecorded_from: shape (names,), see `Timeline.receipts_unrecorded_from`, for all
+    receipts_unrecorded_from: shape (names,), see `AssumedWhole.receipts_unrecorded_from`, for all
         answers: from there on, what was before a process's
         events is judged by the total order where there is one.
     reason: why there is no order at all; empty where there is one.
@@ -56,9 +56,9 @@ class Past:
         alone = self.by_messages and not matched.any() and len(members) <= 1
         self.whole = sound or alone or not self.by_messages
         self.unheard = unheard if self.by_messages and not alone else ()
-        never = np.where(timeline.covered, len(timeline.rows) + 1, 0)
+        never = np.where(timeline.assumed_whole.processes, len(timeline.rows) + 1, 0)
         self.receipts_unrecorded_from = np.minimum.reduce(
-            [never, *(timeline.receipts_unrecorded_from(answer) for answer in answers.values())]
+            [never, *(timeline.assumed_whole.receipts_unrecorded_from(answer) for answer in answers.values())]
         )
         self.reason = ""
         if not self.whole and left_out:

@@ -23,7 +23,7 @@ from tracekit.rules.answers import MAYBE, NO, Answers, unless
 from tracekit.rules.check import check
 from tracekit.rules.facts import Facts
 from tracekit.rules.fields import ORDER_FIELDS, domain_occurs, not_recorded
-from tracekit.rules.gaps import gaps_in_seq
+from tracekit.rules.gaps import Gaps
 
 SHOWN = 20
 """How many members of a list a finding names."""
@@ -217,11 +217,12 @@ def _explained(
     execution: Execution, found: Finding, matters: Callable[[str], bool], domain: str, allows_for_missing: bool
 ) -> Finding:
     """Without the violations that events may explain which were set aside or not recorded."""
-    spoiled = execution.trace.set_aside.describe_relevant(matters)
+    gaps = execution.derive(Gaps)
+    spoiled = gaps.skipped(matters)
     if not len(found.broken):
         doubts = (f"{spoiled}: they may belong to {domain}" if spoiled else "", found.doubt)
         return replace(found, reasons=(*found.reasons, *filter(None, doubts)))
-    missing = "" if allows_for_missing else spoiled or found.doubt or gaps_in_seq(execution)
+    missing = "" if allows_for_missing else spoiled or found.doubt or gaps.in_seq()
     if not missing or found.describe is None:
         return found
     certain = found.certain()

@@ -5,7 +5,7 @@ A position in it is a *place*. What an event does not record is as it was before
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
@@ -20,7 +20,7 @@ from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules import witness
 from tracekit.rules.facts import FactsT
-from tracekit.rules.gaps import cut_off
+from tracekit.rules.gaps import AssumedWhole, DeclaredWhole, Gaps
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
@@ -242,49 +242,41 @@ class Timeline:
         other = np.flatnonzero(values[self.begin[at] : at] != values[at])
         return int(self.begin[at] + (other[-1] + 1 if len(other) else 0))
 
-    # What each process records: only there is the absence of an event evidence that it did not happen
+    # What each process records. Only there does the absence of an event prove that it did not happen.
+
+    def records(self, events: Bool) -> Bool:
+        """Shape (names,): processes that record every event of this sort, so that an absent one did not happen.
+
+        These have at least one of `events`, and their logs are declared whole (see `tracekit.rules.gaps`).
+        """
+        recorded, policy = self.assumed_whole.records(events), self.execution.derive(DeclaredWhole)
+        for process in np.flatnonzero(recorded).tolist():
+            recorded[process] = policy.why_incomplete(process) is None
+        return recorded
 
     @cached_property
-    def covered(self) -> Bool:
-        """Shape (names,): processes that are recorded, from their start to their end as far as is declared."""
-        declared = [name not in self.trace.run.partial for name in self.names]
-        known: Bool = self.shows(self.first) & declared & ~self.cut_short & ~self.lacking
-        return known
+    def assumed_whole(self) -> AssumedWhole:
+        """The policy that trusts a log unless something shows a gap. On its own it is not safe against cut logs."""
+        return AssumedWhole(self)
 
-    @cached_property
-    def cut_short(self) -> Bool:
-        """Shape (names,): processes whose last events may be missing, though later ones of others are there."""
-        if cut_off(self.execution):
-            return np.ones(len(self.names), np.bool_)
-        return np.array([not self.trace.run.coverage.get(name, {}).get("end", True) for name in self.names], np.bool_)
+    @property
+    def gaps(self) -> Gaps:
+        """The facts about what the recording lacks."""
+        return self.execution.derive(Gaps)
 
-    @cached_property
-    def lacking(self) -> Bool:
-        """Shape (names,): processes that lack messages which somebody received from them, though they record others of
-        that name: they lack more than that."""
-        name, orphans = self.texts("name"), np.zeros(len(self.rows), np.bool_)
-        orphans[self.execution.messages.orphans] = True
-        lost, sent = orphans[self.rows] & (self.peer >= 0), self.kind(Kind.SEND)
-        missed = isin(_pairs(self.peer[lost], name[lost]), _pairs(self.process[sent], name[sent]))
-        return isin(np.arange(len(self.names)), self.peer[lost][missed])
+    def among(self, names: Container[str]) -> Bool:
+        """Shape (names,): which processes are among these, such as `Gaps.declared_starts`."""
+        return np.array([name in names for name in self.names], np.bool_)
 
     def shows(self, events: Bool) -> Bool:
         """Shape (names,): processes that have such an event. events: by place."""
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
-
-    def records(self, events: Bool) -> Bool:
-        """Shape (names,): processes that demonstrably record such events, since they have one. events: by place."""
-        return self.covered & self.shows(events)
 
     def partly_recorded(self, events: Bool, column: str) -> tuple[str, ...]:
         """Why it is open which events belong together: some lack a value that others have."""
         present = self.present(column)
         vague = np.flatnonzero(events & ~present)
         return (f"{column} is missing at {self.event(int(vague[0]))}",) if len(vague) and present.any() else ()
-
-    def declared_with(self, end: str) -> Bool:
-        """Shape (names,): processes whose log is declared to have its ``start``, or its ``end``."""
-        return np.array([self.trace.run.coverage.get(name, {}).get(end) is True for name in self.names], np.bool_)
 
     def starts_with(self, *names: str) -> Bool:
         """Shape (names,): processes whose first event of a domain is its start. A log that begins later may have
@@ -293,37 +285,6 @@ class Timeline:
         at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
         first = at[np.unique(self.process[at], return_index=True)[1]]
         return isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
-
-    def records_receipts(self, message: str, answer: str = "") -> Bool:
-        """Shape (names,): processes of which all receipts of such messages are recorded, as far as can be seen."""
-        return self.covered & (self.receipts_unrecorded_from(message, answer) > len(self.rows))
-
-    def receipts_unrecorded_from(self, message: str, answer: str = "") -> Int64:
-        """Shape (names,): the place from which on a process may have received such messages without a record of it;
-        beyond the end of all places where it records some, or none was sent to it, or it never answers any."""
-        named, receipts_unrecorded_from = self.named(message), np.full(len(self.names), len(self.rows) + 1)
-        sent, received = named & self.kind(Kind.SEND), named & self.kind(Kind.RECEIVE)
-        senders, receivers = unique(self.process[sent]), unique(self.peer[sent])
-        if not (sent | received).any():
-            return receipts_unrecorded_from
-        deaf = ~isin(np.arange(len(self.names)), self.process[received])
-        answers = self.named(answer)
-        if answers.any():
-            answered = np.append(
-                self.process[answers & self.kind(Kind.SEND)], self.peer[answers & self.kind(Kind.RECEIVE)]
-            )
-            deaf &= isin(np.arange(len(deaf)), answered) | (answered < 0).any()
-        # A send that is not recorded, or that does not say to whom, may have been to anybody at any time
-        if not len(senders) or (receivers < 0).any() or not isin(self.peer[received], senders).all():
-            return np.where(deaf, 0, receipts_unrecorded_from)
-        if not self.covered[senders].all():
-            return np.where(deaf, 0, receipts_unrecorded_from)
-        for process in receivers[deaf[receivers] & (receivers < len(self.trace.processes))]:
-            to = np.flatnonzero(sent & (self.peer == process))
-            first = to[np.unique(self.process[to], return_index=True)[1]]
-            before = self.execution.happens_before.frontiers(self.rows[first])[:, process].min()
-            receipts_unrecorded_from[process] = self.execution.program_order.starts[process] + before
-        return receipts_unrecorded_from
 
     @property
     def unhealed(self) -> str:
@@ -398,11 +359,6 @@ def splitmix64(count: int) -> Int64:
     mixed = (mixed ^ (mixed >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
     numbers: Int64 = (mixed ^ (mixed >> np.uint64(31))).view(np.int64)
     return numbers
-
-
-def _pairs(first: Int64, second: Int64) -> Int64:
-    """A number for each pair of codes."""
-    return (first << 32) + second
 
 
 def _set_numbers(lists: ListColumn | None, rows: Int64) -> Int64:

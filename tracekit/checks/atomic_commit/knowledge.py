@@ -34,10 +34,10 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
         told = transactions.told(act, members.txn)
         heard = transactions.past.did(members, told[told.value == value], "txn", "process") == YES
         late = (members.process == made.process) | would_know(transactions, made, act)
-        late &= transactions.covered[members.process]
+        late &= transactions.assumed_whole.processes[members.process]
         recorded = members.among(done, "txn", "process")
         # A participant's log may be cut; then only that of who made the decision shows that nothing came from it
-        whole = transactions.declared_with("start") & transactions.declared_with("end")
+        whole = transactions.among(transactions.gaps.declared_whole)
         shown = whole[members.process] | members.among(decisions[~repeats(transactions, decisions)], "txn")
         # Or its own, if that has both its vote and its decision
         shown |= (members.process == made.process) & members.among(transactions.done[VOTE], "txn", "process")
@@ -54,7 +54,9 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
     received = np.zeros(len(members), np.bool_)
     received[case[(votes.listener[vote] == made.process[case]) & (votes.at[vote] <= made.at[case])]] = True
     own = members.process == made.process
-    records = transactions.records(transactions.named("commit.vote") & transactions.kind(Kind.RECEIVE))[made.process]
+    records = transactions.assumed_whole.records(transactions.named("commit.vote") & transactions.kind(Kind.RECEIVE))[
+        made.process
+    ]
     records &= ~made.among(told[told.process < 0], "txn", process="listener")  # from whom is not recorded
     answers = np.where(received, YES, NO)
     open_ = np.flatnonzero(own | ~(received | records))
@@ -112,9 +114,9 @@ def would_know(transactions: Transactions, decisions: Acts, act: Act) -> Bool:
     if not transactions.past.by_messages:
         return np.full(len(decisions), True)
     first, *others = act.messages
-    records = transactions.records(transactions.named(first) & transactions.kind(Kind.RECEIVE))
+    records = transactions.assumed_whole.records(transactions.named(first) & transactions.kind(Kind.RECEIVE))
     for name in others:
-        records &= transactions.records_receipts(name)
+        records &= transactions.assumed_whole.records_receipts(name)
     collects = transactions.coordinator[decisions.txn] == decisions.process
     collects |= decisions.among(transactions.told(act, decisions.txn), "txn", process="listener")
     knows: Bool = records[decisions.process] & collects & ~repeats(transactions, decisions)
@@ -131,9 +133,9 @@ def would_record(transactions: Transactions, parties: Parties, act: Act, acts: A
     acts = transactions.done[act] if acts is None else acts
     records = _records_in_part(transactions, act, acts)[_part(transactions, parties), parties.process]
     for name in act.events:
-        records &= transactions.records_receipts(name)[parties.process]
+        records &= transactions.assumed_whole.records_receipts(name)[parties.process]
     told = parties.among(transactions.told(act, parties.txn), "txn", "process")
-    return records & transactions.covered[parties.process] & ~told
+    return records & transactions.assumed_whole.processes[parties.process] & ~told
 
 
 UNKNOWN, COORDINATES, PARTICIPATES = range(3)

@@ -181,7 +181,7 @@ def _unclear(transactions: Transactions, members: Members, act: Act) -> str:
     if not len(members):
         return "its participants are not recorded (commit.participants)"
     name, decider = transactions.names[members.process[0]], transactions.name(members.at[0])
-    if not transactions.covered[members.process[0]]:
+    if not transactions.assumed_whole.processes[members.process[0]]:
         return f"{name} is not recorded from start to end"
     if members[:1].among(transactions.done[act], "txn", "process")[0]:
         message = next(iter(act.messages))
@@ -199,7 +199,7 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     passed_on = aborts[~aborts.among(made, "txn")]  # and who made the decision does not record it
     voters = transactions.members(made)
     had_vote = had_yes_vote(transactions, made, voters)
-    failed = failed_before(transactions, voters, transactions.covered[voters.process])
+    failed = failed_before(transactions, voters, transactions.assumed_whole.processes[voters.process])
     knew, calm = _all(made, voters, had_vote), _all(made, voters, YES - failed)
     calm[transactions.lost_message(made)] = NO
     # Who had all votes may have heard of the abort of one that had not
@@ -374,7 +374,7 @@ def pre_commit(transactions: Transactions) -> Finding:
     others = members[unready]
     up = others.process == transactions.process[others.at]
     up |= others.among(transactions.told(PRE_COMMIT, others.txn), "txn", "process")
-    up |= transactions.records(transactions.crashes)[others.process]
+    up |= transactions.assumed_whole.records(transactions.crashes)[others.process]
     failed = failed_before(transactions, others, up)
     ready[unready] = np.maximum(ready[unready], failed)
 

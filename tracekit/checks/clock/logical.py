@@ -19,7 +19,7 @@ from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import Silence
+from tracekit.rules.gaps import DeclaredWhole, Gaps
 from tracekit.rules.rows import Rows
 from tracekit.rules.rule import Finding, together
 
@@ -214,14 +214,14 @@ class LogicalClocks(Rows):
 
     def _gaps(self, declared_whole: bool) -> Int64:
         """Rows before which events are missing, of processes that are declared recorded whole, or that are not."""
-        rows = self.execution.program_order.gaps(self.trace)
+        rows = self.execution.derive(Gaps).rows_after_gap
         rows = rows[self.execution.program_order.index[rows] > 0]
         found: Int64 = rows[self.declared_whole(rows) == declared_whole]
         return found
 
     def declared_whole(self, rows: Int64) -> Bool:
         """Which events belong to a process that is declared recorded from start to end."""
-        return self.execution.derive(Silence).declared_whole[self.trace.process[rows]]
+        return self.execution.derive(DeclaredWhole).nothing_skipped[self.trace.process[rows]]
 
     @property
     def whole(self) -> bool:

@@ -262,7 +262,9 @@ class Ring(Timeline):
         began, position, process = self.begun("dht.lookup", at), self.rank("dht.position"), self.process[at]
         # Another process may have used the same number for another lookup
         recorded = (began >= 0) & ((position[began] < 0) | (position[began] == position[at]))
-        bounded = recorded | (self.starts_with("dht.init", "dht.restart") | self.declared_with("start"))[process]
+        bounded = (
+            recorded | (self.starts_with("dht.init", "dht.restart") | self.among(self.gaps.declared_starts))[process]
+        )
         began = np.where(recorded, began, self.begin[at])
         return Lookups(at, began, process, position[at], self.rank("dht.owner")[at], bounded)
 
@@ -331,7 +333,7 @@ class Ring(Timeline):
     @cached_property
     def whole(self) -> Bool:
         """Shape (names,): processes that are declared recorded to their end."""
-        return self.declared_with("end") & self.trace.complete
+        return self.among(self.gaps.declared_ends) & self.gaps.marked_complete
 
     @cached_property
     def recorded_to_end(self) -> Bool:
@@ -359,7 +361,7 @@ class Ring(Timeline):
         """How many hosts may hold keys that nothing is recorded of."""
         known = unique(self.states.process)
         stored, keyed = self.named("dht.store"), self.key >= 0
-        silent = ~self.recorded_to_end | ~self.records(stored & keyed) | self.shows(stored & ~keyed)
+        silent = ~self.recorded_to_end | ~self.assumed_whole.records(stored & keyed) | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
         unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
         return int(silent.sum()) + max((self.trace.run.n or 0) - len(known), int((unknown >= 0).sum()))

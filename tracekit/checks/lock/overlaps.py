@@ -10,7 +10,6 @@ from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import Facts, spans
-from tracekit.rules.gaps import missing_rows
 
 PAIRS = 5_000_000
 """How many pairs of holdings are compared at most; what would need more is not decided."""
@@ -170,12 +169,12 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
     locks, events = holdings.locks, holdings.events
     if not holdings.given_back:
         return np.zeros(len(at), np.bool_)
-    quiet = ~isin(np.arange(len(locks.names)), locks.process[locks.named(name)]) | locks.lacking
+    quiet = ~isin(np.arange(len(locks.names)), locks.process[locks.named(name)]) | locks.assumed_whole.lost_sends
     last = locks.execution.program_order.starts[1:] - 1
 
     def silent(process: Int64) -> Bool:
         missing = (last[process] != at) & ~holdings.time.before(at, last[process])
-        unseen: Bool = quiet[process] | (locks.cut_short[process] & missing)
+        unseen: Bool = quiet[process] | (locks.assumed_whole.may_end_early[process] & missing)
         return unseen
 
     found: Bool = silent(process)
@@ -195,7 +194,7 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> B
     a crash nor a lease that runs out at the service leaves a line in their logs."""
     mine, locks = holdings.all[which], holdings.locks
     last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
-    ends = locks.declared_with("end")
+    ends = locks.among(locks.gaps.declared_ends)
     leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])  # for so long, whatever becomes of it
     alone = (mine.process == mine.holder) & ~leased & bool(holdings.given_back)
     silent: Bool = alone & ~ends[mine.process] & ~holdings.time.before(at, last)
@@ -227,7 +226,7 @@ def certain(holdings: Holdings, found: Overlaps) -> Bool:
     records an end once. So with its token it is the end of that grant; without, an end and a new grant would both have
     to be missing.
     """
-    events, missing, vague = holdings.events, missing_rows(holdings.locks.execution), holdings.vague_ones
+    events, missing, vague = holdings.events, holdings.locks.gaps.missing_row_count, holdings.vague_ones
     if missing is None:
         return np.zeros(len(found), np.bool_)
     clear = found[(found.apart == NO) & ~vague[found.holding] & ~vague[found.other]]

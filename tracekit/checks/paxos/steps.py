@@ -157,7 +157,7 @@ class Paxos(Timeline):
         for that ballot either.
         """
         codes = self.values("paxos.instance")
-        if any(entry.field == "paxos.instance" for entry in self.trace.set_aside.first):
+        if self.gaps.field_skipped("paxos.instance"):
             return np.where(codes >= 0, codes, MISSING)
         if (codes < 0).all():
             return np.zeros_like(codes)

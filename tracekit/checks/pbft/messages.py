@@ -243,14 +243,14 @@ class Pbft(Timeline):
         named = self.named(name)
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._is_whole(name, at)]]
-        known: Bool = self.starts & self.records(named & self.kind(Kind.RECEIVE))
+        known: Bool = self.starts & self.assumed_whole.records(named & self.kind(Kind.RECEIVE))
         return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property
     def starts(self) -> Bool:
         """Shape (names,): whose start is recorded; or declared to be, where no process records one."""
         shown = self.starts_with("pbft.init")
-        return shown if shown.any() else self.declared_with("start")
+        return shown if shown.any() else self.among(self.gaps.declared_starts)
 
     # In words
 

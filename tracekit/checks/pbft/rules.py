@@ -107,10 +107,10 @@ def _never_asked(p: Pbft, executed: Messages, client: Int64) -> Bool:
     """For which requests a client's message would be recorded: the client records what it sends, and everybody who
     proposed the request, of whom there is one, records what he is asked for."""
     proposers = p.proposals.first("signer", "digest")
-    known: Bool = (client >= 0) & p.records(p.named("pbft.request") & p.kind(Kind.SEND))[client]
+    known: Bool = (client >= 0) & p.assumed_whole.records(p.named("pbft.request") & p.kind(Kind.SEND))[client]
     known &= executed.among(proposers, "digest")
     # Where the client's log may be cut, the primary's has to reach the proposal
-    proposed, whole = p.messages("pbft.pre_prepare"), p.declared_with("start") & p.declared_with("end")
+    proposed, whole = p.messages("pbft.pre_prepare"), p.among(p.gaps.declared_whole)
     known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
     return known & ~executed.among(proposers[~p.hears("pbft.request")[proposers.signer]], "digest")
 
@@ -212,7 +212,7 @@ def _signed(
     signers = np.bincount(claim, minlength=len(claims))
     # Its own message may not be recorded
     own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (but == claims.process)
-    own |= p.records(p.named(name) & ~p.kind(Kind.RECEIVE))[claims.process]
+    own |= p.assumed_whole.records(p.named(name) & ~p.kind(Kind.RECEIVE))[claims.process]
     # Where no message ever matches, digests may be of batches in one place and of requests in the other
     comparable = isin(claims.process, claims.process[claim])
     sure = comparable & p.hears(name)[claims.process] & (p.enough(signers + ~own, others) == NO)

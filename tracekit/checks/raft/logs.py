@@ -203,14 +203,16 @@ class Logs:
     @cached_property
     def _deaf_from(self) -> Int64:
         """Shape (names,): the place from which on a process may have been sent entries that it does not record."""
-        return np.minimum(*(self.raft.receipts_unrecorded_from(name, f"{name}_response") for name in ENTRIES_CAME))
+        return np.minimum(
+            *(self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response") for name in ENTRIES_CAME)
+        )
 
     @cached_property
     def _blind_installs(self) -> Bool:
         """Where a process receives a snapshot, and never records what one does to its log."""
         raft = self.raft
         installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
-        blind: Bool = installs & ~raft.records(raft.numbers("raft.snapshot_index") >= 1)[raft.process]
+        blind: Bool = installs & ~raft.assumed_whole.records(raft.numbers("raft.snapshot_index") >= 1)[raft.process]
         return blind
 
     @cached_property
@@ -229,7 +231,7 @@ class Logs:
     @cached_property
     def _records(self) -> Bool:
         """By place, whether the process records its log: only then it means something that it records no change."""
-        return self.raft.records(self.raft.numbers("raft.log_from") >= 1)[self.raft.process]
+        return self.raft.assumed_whole.records(self.raft.numbers("raft.log_from") >= 1)[self.raft.process]
 
     @cached_property
     def _next_word(self) -> Int64:

@@ -78,7 +78,7 @@ def committed_before(raft: Raft, found: Snapshots) -> Answers:
     heard = np.where(last >= starts, known[np.maximum(last, 0)], -1)
     others = answer((heard >= found.index[asked][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
-    doubt = raft.past.reason or not raft.past.whole or not raft.covered[runs].all()
+    doubt = raft.past.reason or not raft.past.whole or not raft.assumed_whole.processes[runs].all()
     # It came another way, out of sight; or from a process that does not record what it knew
     sent = raft.execution.messages.send_of[raft.rows[found.at[asked]]]
     sender = np.where(sent >= 0, raft.places[sent], 0)

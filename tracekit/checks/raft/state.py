@@ -138,7 +138,7 @@ class Raft(Timeline):
         """By place, whether the process knew no more to be committed than was recorded: the event says so, or it has
         recorded a rise of its commit index in the same role. Leaders learn it in other events than followers."""
         rises = (self.commit > self.before(self.commit)) & ~self.first
-        records = [self.records(rises & role)[self.process] for role in (self.leads, ~self.leads)]
+        records = [self.assumed_whole.records(rises & role)[self.process] for role in (self.leads, ~self.leads)]
         return self.present("raft.commit") | np.where(self.leads, *records)
 
     @cached_property
@@ -256,7 +256,7 @@ class Raft(Timeline):
     def may_have_restarted(self, at: Int64) -> Bool:
         """Before which events a process may have restarted without a record of it: it never records its starts, or it
         applies entries again afterwards."""
-        starts = self.records(self.restart | self.crash | self.named("raft.init"))[self.process[at]]
+        starts = self.assumed_whole.records(self.restart | self.crash | self.named("raft.init"))[self.process[at]]
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)
         place = np.searchsorted(applies[:-1], at)

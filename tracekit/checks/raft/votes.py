@@ -90,13 +90,13 @@ def _term_of_vote(raft: Raft) -> Int64:
 def may_have_voted(raft: Raft, won: Leaders) -> Bool:
     """(elections, names): who may have voted for the winner without a record of it. Nobody who records votes did where
     the winner records every answer since it stood; or where no answers are recorded, and his recording began before."""
-    answer, records = raft.named(ANSWER), raft.records(raft.present("raft.vote"))
+    answer, records = raft.named(ANSWER), raft.assumed_whole.records(raft.present("raft.vote"))
     if answer.any():
         return ~records | ~_counted(raft, won)[:, None]
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     first_term[raft.process[known]] = raft.term[known]
-    return ~(records & raft.records_receipts(REQUEST, ANSWER)) | (first_term >= won.term[:, None])
+    return ~(records & raft.assumed_whole.records_receipts(REQUEST, ANSWER)) | (first_term >= won.term[:, None])
 
 
 def _counted(raft: Raft, won: Leaders) -> Bool:
@@ -108,7 +108,7 @@ def _counted(raft: Raft, won: Leaders) -> Bool:
     lost = won.among(answers, "process", "term") | won.among(answers[answers.term < 0], "process")
     stood = raft.carried(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
     whole = ~raft.first[stood] | raft.named("raft.become_candidate")[stood]
-    counted: Bool = whole & ~lost & raft.records_receipts(ANSWER)[won.process]
+    counted: Bool = whole & ~lost & raft.assumed_whole.records_receipts(ANSWER)[won.process]
     return counted
 
 

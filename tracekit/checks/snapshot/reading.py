@@ -136,7 +136,7 @@ class Snapshots(Timeline):
         red = (received[message] == last) & (last >= self.begin[states.at]) & ((color >= states.snapshot) | (color < 0))
         before, said = self.flags("snapshot.before_receive"), self.present("snapshot.before_receive")
         # Who never says so is taken to have recorded its state before a red message that it received right then
-        silent = ~said[states.at] & ~self.records(before)[states.sender] & (color >= 0)
+        silent = ~said[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
         return np.where(red & (before[states.at] | silent), last, -1)
 
     def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
@@ -288,7 +288,7 @@ class Snapshots(Timeline):
         have come."""
         under_way, member = self.places[self.execution.messages.undelivered], np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
-        return bool(self.trace.run.quiescent) and self.trace.complete and not moves
+        return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
     @cached_property
     def started(self) -> Bool:
@@ -301,7 +301,7 @@ class Snapshots(Timeline):
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
         vague[self.notes[sort].at] = False
-        known: Bool = self.records(happened) & ~isin(np.arange(len(self.names)), self.process[vague])
+        known: Bool = self.assumed_whole.records(happened) & ~isin(np.arange(len(self.names)), self.process[vague])
         return known & self.started if event.first else known
 
     @cached_property
@@ -311,7 +311,9 @@ class Snapshots(Timeline):
         number, received = np.flatnonzero(sent.received == NEVER), sent.received < NEVER
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
         evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
-        lost: Int64 = number[evident & np.append(self.covered & self.started, False)[sent.receiver[number]]]
+        lost: Int64 = number[
+            evident & np.append(self.assumed_whole.processes & self.started, False)[sent.receiver[number]]
+        ]
         return lost
 
     def lost_before(self, c: Channels, sent: Int64) -> Pairs:
@@ -328,7 +330,9 @@ class Snapshots(Timeline):
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
         receives = isin(c.receiver, sent.receiver[received]) & ~isin(c.receiver, sent.receiver[under_way])
-        whole: Bool = sends & receives & self.covered[c.sender] & self.covered[c.receiver]
+        whole: Bool = (
+            sends & receives & self.assumed_whole.processes[c.sender] & self.assumed_whole.processes[c.receiver]
+        )
         return whole
 
     @cached_property
