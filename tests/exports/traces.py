@@ -6,7 +6,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from tracekit.formats.edn import dumps
+from tracekit.history.canonical import json_text
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.schema import KINDS
@@ -24,7 +24,7 @@ JSON = st.recursive(
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(TEXTS, inner, max_size=2),
     max_leaves=4,
 )
-CANONICAL = JSON.filter(lambda value: value is not None).map(dumps)
+CANONICAL = JSON.filter(lambda value: value is not None).map(json_text)
 
 COLUMNS: dict[str, list[st.SearchStrategy[Any]]] = {
     "name": [TEXTS],

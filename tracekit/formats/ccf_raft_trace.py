@@ -23,7 +23,14 @@ import orjson
 
 from tracekit.formats.format import Format
 from tracekit.formats.json_fields import MALFORMED, natural, typed
-from tracekit.formats.text import Rejects, collector_paused, first_line, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Rejects,
+    collector_paused,
+    first_line,
+    numbered_lines,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
@@ -130,7 +137,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
-    for number, line in enumerate(data.split(b"\n"), 1):
+    for number, line in numbered_lines(data):
         try:
             raw = orjson.loads(line) if line.startswith(b"{") or b'"current_view"' in line else {}
             if raw.get("tag") not in ("raft_trace", "tla"):

@@ -12,6 +12,8 @@ from decimal import Decimal, InvalidOperation
 from fractions import Fraction
 from typing import Any, NamedTuple
 
+from tracekit.history.canonical import json_text
+
 MAX_DEPTH = 100
 """Deeper nesting is refused: no history has it, and whoever walks the value would exhaust the stack."""
 
@@ -186,25 +188,7 @@ def to_json(value: Any) -> str:
     ------
     EdnError: two keys of a map become the same JSON key.
     """
-    return dumps(_plain(value))
-
-
-def dumps(value: Any) -> str:
-    """Plain values as canonical JSON: equal values, equal text. JSON has one sort of numbers, so 1.0 is 1."""
-    text = _WRITER.encode(value)
-    return _WRITER.encode(_whole(value)) if ".0" in text or "e+" in text else text
-
-
-_WRITER = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
-
-
-def _whole(value: Any) -> Any:
-    """With whole numbers as integers, as far as fractions tell them apart."""
-    if isinstance(value, dict):
-        return {key: _whole(item) for key, item in value.items()}
-    if isinstance(value, list | tuple):
-        return [_whole(item) for item in value]
-    return int(value) if isinstance(value, float) and value.is_integer() and abs(value) < 2**53 else value
+    return json_text(_plain(value))
 
 
 def _plain(value: Any) -> Any:
@@ -231,7 +215,7 @@ def _plain_tagged(value: Tagged) -> Any:
             raise EdnError("two keys of a map are the same in JSON")
         return plain
     if value.tag == "{}":
-        return sorted((_plain(item) for item in value.value), key=dumps)
+        return sorted((_plain(item) for item in value.value), key=json_text)
     if value.tag in ("inst", "uuid") or value.tag.startswith("jepsen."):
         return _plain(value.value)
     return {f"#{value.tag}": _plain(value.value)}
@@ -239,7 +223,7 @@ def _plain_tagged(value: Tagged) -> Any:
 
 def _key(key: Any) -> str:
     plain = _plain(key)
-    return plain if isinstance(plain, str) else dumps(plain)
+    return plain if isinstance(plain, str) else json_text(plain)
 
 
 def plain_map(value: Any) -> str:
@@ -250,7 +234,7 @@ def plain_map(value: Any) -> str:
 
 
 def _write_key(key: str) -> str:
-    return f":{key}" if re.fullmatch(r"[A-Za-z][\w./-]*", key) else dumps(key)
+    return f":{key}" if re.fullmatch(r"[A-Za-z][\w./-]*", key) else json_text(key)
 
 
 def _write(value: Any) -> str:

@@ -1,72 +1,139 @@
-"""What readers of text files share: contents, lines, what was set aside, and the error for a file of another format."""
+"""What the readers of files share: decompression, encodings, lines, and the record of skipped input."""
 
 from __future__ import annotations
 
 import codecs
 import gc
+import io
+import re
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import IO, Any, cast
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import Column
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.trace import SetAside, SetAsides
 
-BINARY = "no text, but binary data"
-BYTE_ORDER_MARKS = {b"\xef\xbb\xbf": "utf-8-sig", b"\xff\xfe": "utf-16", b"\xfe\xff": "utf-16"}
+HEAD = 1 << 16
+"""A format is recognised by this many bytes from the start of the file."""
+MAX_FIRST_LINE = 1 << 26
+GZIP_MAGIC = b"\x1f\x8b"
+UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
+BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", **dict.fromkeys(UTF_16_MARKS, "utf-16")}
 
-
-@contextmanager
-def collector_paused() -> Iterator[None]:
-    """Rows become millions of small dicts that all live to the end: scanning them again and again frees nothing."""
-    was_on = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_on:
-            gc.enable()
+# Contents
 
 
 def read_bytes(path: Path, encoding: str = "") -> bytes:
-    """The file's contents, decompressed where it is gzip, as valid UTF-8 without a byte-order mark.
-
-    encoding: as declared; without one UTF-8, or UTF-16 where the file begins with its byte-order mark. A byte that is
-        not UTF-8 is read as Latin-1, so that two names that differ in it stay two.
+    """Returns the file's decompressed contents as valid UTF-8 without a byte-order mark. See `as_utf8`.
 
     Raises
     ------
-    TracekitError: TK101 no such file, TK202 broken gzip.
+    TracekitError: TK101 if the file cannot be read, TK202 if its gzip data are damaged.
     """
     return as_utf8(read_binary(path), encoding)
 
 
 def read_binary(path: Path) -> bytes:
-    """The file's contents, decompressed where it is gzip. Raises TracekitError like `read_bytes`."""
+    """Returns the file's decompressed contents. Raises TracekitError like `read_bytes`."""
     try:
         data = path.read_bytes()
     except OSError as error:
-        raise TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror)) from None
-    return _gunzip(data, path) if data.startswith(b"\x1f\x8b") else data
+        raise _unreadable(path, error) from None
+    return _gunzip(data, path) if data.startswith(GZIP_MAGIC) else data
 
 
-def offsets_of(byte: bytes, data: bytes | memoryview) -> NDArray[np.int64]:
-    """Where a byte stands in a text, ascending. O(bytes), in pieces that fit the processor's cache."""
-    text, piece = np.frombuffer(data, np.uint8), 1 << 18
-    starts = range(0, len(text) + 1, piece)
-    return np.concatenate([at + np.flatnonzero(text[at : at + piece] == byte[0]) for at in starts])
+def head_of(path: Path) -> bytes:
+    """Returns the first `HEAD` decompressed bytes of a file, or its whole first line if that is longer.
+
+    The result is empty if the gzip data are damaged from the start. Raises OSError if the file cannot be read.
+    """
+    with path.open("rb") as stream:
+        if stream.read(2) != GZIP_MAGIC:
+            stream.seek(0)
+            return _read_head(stream)
+    try:
+        with _open_gzip(path) as contents:
+            return _read_head(contents)
+    except (OSError, EOFError, zlib.error):
+        return b""
+
+
+def _read_head(stream: IO[bytes]) -> bytes:
+    head = stream.read(HEAD)
+    if head.startswith(UTF_16_MARKS):
+        return as_utf8(head)
+    return head if b"\n" in head else head + stream.readline(MAX_FIRST_LINE)
+
+
+def open_stream(path: Path) -> IO[bytes]:
+    """Opens the file's decompressed contents for `read_block`. UTF-16, which is rare, is converted all at once."""
+    try:
+        stream: IO[bytes] = path.open("rb")
+    except OSError as error:
+        raise _unreadable(path, error) from None
+    start = stream.read(3)
+    if start.startswith((GZIP_MAGIC, *UTF_16_MARKS)):
+        stream.close()
+        return _open_gzip(path) if start.startswith(GZIP_MAGIC) else io.BytesIO(read_bytes(path))
+    stream.seek(len(start) if start == codecs.BOM_UTF8 else 0)
+    return stream
+
+
+def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
+    """Reads `size` bytes, or fewer at the end. Raises TracekitError TK202 if the gzip data are damaged."""
+    try:
+        return stream.read(size)
+    except (OSError, EOFError, zlib.error) as error:
+        raise _damaged_gzip(path, error) from None
+
+
+def _open_gzip(path: Path) -> IO[bytes]:
+    import gzip
+
+    return cast("IO[bytes]", gzip.open(path))
+
+
+def _gunzip(data: bytes, path: Path) -> bytes:
+    """Decompresses all members. A truncated or damaged one is an error, since we cannot tell what is missing."""
+    parts: list[bytes] = []
+    while data:
+        member = zlib.decompressobj(wbits=31)
+        try:
+            parts.append(member.decompress(data, installed() // 2 - sum(map(len, parts))))
+        except zlib.error as error:
+            raise _damaged_gzip(path, error) from None
+        if member.unconsumed_tail:
+            raise too_large(str(path), "a small file that becomes a huge one")
+        if not member.eof:
+            raise TracekitError("TK202", "the gzip data end too early", at=str(path), help="the copy may be incomplete")
+        data = member.unused_data.lstrip(b"\0")
+    return b"".join(parts)
+
+
+def _unreadable(path: Path, error: OSError) -> TracekitError:
+    return TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror))
+
+
+def _damaged_gzip(path: Path, error: Exception) -> TracekitError:
+    return TracekitError("TK202", "the gzip data are damaged", at=str(path), found=str(error))
 
 
 def as_utf8(data: bytes, encoding: str = "") -> bytes:
-    """A text in the encoding that is declared, or that its first bytes tell, as UTF-8 without a byte-order mark."""
+    """Converts text to UTF-8 without a byte-order mark.
+
+    A byte-order mark takes precedence over `encoding`. With neither, the text is taken to be UTF-8, and invalid bytes
+    are read as Latin-1, so that two names that differ only in such a byte stay distinct.
+    """
     marked = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
     if encoding or marked:
         return data.decode(marked or encoding, "replace").removeprefix("\ufeff").encode("utf-8", "replace")
@@ -79,32 +146,82 @@ def as_utf8(data: bytes, encoding: str = "") -> bytes:
 
 
 def _as_latin_1(error: UnicodeError) -> tuple[str, int]:
-    assert isinstance(error, UnicodeDecodeError), "only asked when decoding"
+    assert isinstance(error, UnicodeDecodeError), "the handler is only used for decoding"
     return error.object[error.start : error.end].decode("latin-1"), error.end
 
 
 codecs.register_error("tracekit.latin-1", _as_latin_1)
 
+# Lines
 
-def _gunzip(data: bytes, path: Path) -> bytes:
-    """All members of a gzip file; one that is cut off or damaged is an error, for nobody knows what is missing."""
-    parts: list[bytes] = []
-    while data:
-        member = zlib.decompressobj(wbits=31)
-        try:
-            parts.append(member.decompress(data, installed() // 2 - sum(map(len, parts))))
-        except zlib.error as error:
-            raise TracekitError("TK202", "the gzip data are damaged", at=str(path), found=str(error)) from None
-        if member.unconsumed_tail:
-            raise too_large(str(path), "a small file that becomes a huge one")
-        if not member.eof:
-            raise TracekitError("TK202", "the gzip data end too early", at=str(path), help="the copy may be incomplete")
-        data = member.unused_data.lstrip(b"\0")
-    return b"".join(parts)
+
+def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
+    """Returns the offsets of a byte, ascending. O(bytes), in pieces that fit the processor's cache."""
+    text, piece = np.frombuffer(data, np.uint8), 1 << 18
+    starts = range(0, len(text) + 1, piece)
+    return np.concatenate([at + np.flatnonzero(text[at : at + piece] == byte[0]) for at in starts])
+
+
+def strip_colours(data: bytes) -> bytes:
+    """Removes the ANSI escape sequences that colour a terminal's output."""
+    return re.sub(rb"\x1b\[[0-9;]*m", b"", data) if b"\x1b" in data else data
+
+
+def first_lines(data: bytes, limit: int) -> list[bytes]:
+    """Returns up to `limit` lines without splitting the rest."""
+    return data.split(b"\n", limit)[:limit]
+
+
+def numbered_lines(data: bytes, first: int = 1) -> Iterator[tuple[int, bytes]]:
+    """Yields each line with its number, for readers that parse one line at a time."""
+    return enumerate(data.split(b"\n"), first)
+
+
+def line_batches(data: bytes, size: int) -> Iterator[tuple[int, list[bytes]]]:
+    """Yields up to `size` lines at a time, with the number of the first. Only a few megabytes are split at once."""
+    start, number = 0, 1
+    while start < len(data):
+        end = data.find(b"\n", start + (1 << 22)) + 1 or len(data)
+        lines = data[start:end].removesuffix(b"\n").split(b"\n")
+        for first in range(0, len(lines), size):
+            yield number + first, lines[first : first + size]
+        start, number = end, number + len(lines)
+
+
+def all_lines(data: bytes) -> pa.LargeBinaryArray:
+    """Returns every line with its line feed, as an Arrow array that shares the memory of `data`."""
+    return _slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
+
+
+def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Array]:
+    """Returns the numbers and the contents of the non-empty lines. Lines may end in LF, CRLF or CR. O(bytes).
+
+    keep_ends: leave the line feeds in place, which usually avoids copying the text.
+    """
+    if b"\r" in data:
+        data = data.replace(b"\r\n", b"\n") if b"\n" in data else data.replace(b"\r", b"\n")
+    feeds = offsets_of(b"\n", data)
+    starts, ends = np.append(0, feeds + 1), np.append(feeds, len(data))
+    filled = np.flatnonzero(ends > starts)
+    if keep_ends:
+        lines = _slices(data, starts)
+        only_trailing_empty = len(filled) and filled[-1] == len(filled) - 1
+        return filled + 1, lines[: len(filled)] if only_trailing_empty else lines.take(pa.array(filled))
+    lines_and_feeds = _slices(data, np.stack([starts, ends], axis=1).reshape(-1))
+    return filled + 1, lines_and_feeds.take(pa.array(2 * filled))
+
+
+def _slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
+    """Cuts `data` at the given offsets, without copying it."""
+    offsets = np.append(starts, len(data))
+    return pa.LargeStringArray.from_buffers(len(starts), pa.py_buffer(offsets), pa.py_buffer(data))
+
+
+# Input that cannot be read
 
 
 def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
-    """TK201: the file as a whole is not of the format."""
+    """Returns error TK201: the file as a whole is not in this format."""
     return TracekitError(
         "TK201",
         f"the file is not of the format {name}",
@@ -116,17 +233,24 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
 
 
 def first_line(data: bytes) -> str:
-    """The first line that is not blank, shortened: what an error says was found."""
-    for line in data[:4096].split(b"\n"):
-        if line.strip():
-            text = line.strip().decode("utf-8", "replace")
-            strange = sum(not c.isprintable() or c == "\ufffd" for c in text.replace("\t", " "))
-            return shorten(text) if strange * 10 <= len(text) else BINARY
-    return "an empty file" if not data else "only blank lines"
+    """Describes the start of a file for an error message, usually by its first non-blank line."""
+    if is_binary(data):
+        return "no text, but binary data"
+    return shorten(_first_filled_line(data)) or ("only blank lines" if data else "an empty file")
+
+
+def is_binary(data: bytes) -> bool:
+    """Whether more than a tenth of the first non-blank line is unprintable."""
+    line = _first_filled_line(data).replace("\t", " ")
+    return sum(not c.isprintable() or c == "\ufffd" for c in line) * 10 > len(line)
+
+
+def _first_filled_line(data: bytes) -> str:
+    return data[:4096].lstrip().partition(b"\n")[0].rstrip().decode("utf-8", "replace")
 
 
 class Rejects:
-    """Rows and fields set aside while a file is read, each with its line."""
+    """Collects the rows and fields that a reader skips, with their line numbers."""
 
     def __init__(self, source: str) -> None:
         self.source = source
@@ -134,13 +258,13 @@ class Rejects:
         self.first: list[SetAside] = []
 
     def add(self, line: int, reason: str, text: str = "", field: str | None = None) -> None:
-        """One row, or one field of a row."""
+        """Records one skipped row, or one skipped field."""
         self.counts[reason] = self.counts.get(reason, 0) + 1
         if len(self.first) < SetAsides.KEPT:
             self.first.append(SetAside(f"{self.source}:{line}", reason, shorten(text), field))
 
     def add_many(self, lines: Sequence[int], reason: str, text: Callable[[int], str], field: str | None = None) -> None:
-        """Many rows, or one field of each, for one reason; `text` is asked for the k-th only where it is shown."""
+        """Records many rows or fields with one reason. `text(k)` is called only for those that are kept as examples."""
         shown = max(0, SetAsides.KEPT - len(self.first))
         for k, line in enumerate(lines[:shown]):
             self.add(line, reason, text(k), field)
@@ -148,17 +272,32 @@ class Rejects:
             self.counts[reason] = self.counts.get(reason, 0) + len(lines) - shown
 
     def result(self) -> SetAsides:
-        """What `assemble` takes."""
+        """Returns what was collected, in the form that `assemble` takes."""
         return SetAsides(dict(self.counts), tuple(self.first))
 
 
+# Building a trace
+
+
+@contextmanager
+def collector_paused() -> Iterator[None]:
+    """Pauses the garbage collector, which would keep scanning millions of parsed rows without freeing any."""
+    was_on = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_on:
+            gc.enable()
+
+
 def constant(text: str, rows: int) -> Column:
-    """A column that says the same in every row."""
+    """Returns a column with the same string in every row."""
     return Column(np.zeros(rows, np.int32), None, pa.array([text], pa.string()))
 
 
 def coded(texts: Sequence[str], codes: NDArray[Any]) -> Column:
-    """A text column from codes, -1 where absent; the texts need not be distinct."""
+    """Builds a string column from indexes into `texts`, where -1 means absent. The strings need not be distinct."""
     distinct: dict[str, int] = {}
     table = np.array([distinct.setdefault(text, len(distinct)) for text in texts] + [-1], np.int32)
     values = table[codes]

@@ -14,10 +14,10 @@ import numpy as np
 import orjson
 import pyarrow as pa
 
-from tracekit.formats.edn import dumps
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, constant, first_line, first_lines, numbered_lines, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.history.canonical import json_text
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_values
 from tracekit.trace.run import Run
@@ -30,7 +30,7 @@ EXAMPLE = '{"event": "<", "node": 0, "pkt": {"snd": 1, "rcv": 0, "msg": {"type":
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first lines is such an event."""
-    return any(isinstance(_event(line), dict) for line in head.split(b"\n", 20)[:20])
+    return any(isinstance(_event(line), dict) for line in first_lines(head, 20))
 
 
 def read(path: Path) -> list[Trace]:
@@ -47,7 +47,7 @@ def read(path: Path) -> list[Trace]:
     events: list[dict[str, Any]] = []
     lines: list[int] = []
     run = Run()
-    for number, line in enumerate(data.split(b"\n"), 1):
+    for number, line in numbered_lines(data):
         event = _event(line) if line.strip() else None
         if isinstance(event, int):
             run = Run(n=event)
@@ -119,7 +119,7 @@ def _clocks(packets: list[dict[str, Any]]) -> Clocks:
 
 
 def _texts(values: list[Any]) -> AnyColumn:
-    return from_values([None if v is None else v if isinstance(v, str) else dumps(v) for v in values], pa.string())
+    return from_values([None if v is None else v if isinstance(v, str) else json_text(v) for v in values], pa.string())
 
 
 def _scalars(values: list[Any]) -> AnyColumn:

@@ -18,7 +18,8 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable
-from tracekit.formats.edn import MAX_DEPTH, dumps
+from tracekit.formats.edn import MAX_DEPTH
+from tracekit.history.canonical import json_text
 from tracekit.trace.columns import Column, from_arrow, numbers_of
 
 Codes = NDArray[np.int32]
@@ -187,7 +188,7 @@ class Values:
 
 def label(value: Any) -> str:
     """A value as text: text as it is, all else as JSON."""
-    return value if isinstance(value, str) else str(value) if type(value) is int else dumps(value)
+    return value if isinstance(value, str) else str(value) if type(value) is int else json_text(value)
 
 
 def whole(number: float) -> int | float:

@@ -45,8 +45,21 @@ def canonical(column: Column) -> Column:
 
 
 def json_text(value: Any) -> str:
-    """A value as canonical text."""
-    return json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+    """Returns the canonical JSON of a value: no spaces, sorted keys, and 1.0 written as 1."""
+    text = _ENCODER.encode(value)
+    return _ENCODER.encode(_with_integers(value)) if ".0" in text or "e+" in text else text
+
+
+_ENCODER = json.JSONEncoder(sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+
+
+def _with_integers(value: Any) -> Any:
+    """Replaces the floats that stand for exactly one integer by that integer."""
+    if isinstance(value, dict):
+        return {key: _with_integers(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return [_with_integers(item) for item in value]
+    return int(value) if isinstance(value, float) and value.is_integer() and abs(value) < EXACT else value
 
 
 def plain(value: Any) -> Any:

@@ -2,29 +2,25 @@
 
 from __future__ import annotations
 
-import gzip
 import os
 import shlex
 import shutil
 import sys
 import tempfile
-import zlib
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import BinaryIO
 
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.format import Format
+from tracekit.formats.text import HEAD, head_of
 from tracekit.inputs.samples import find_sample
 from tracekit.registry import formats
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.trace import IGNORED, Trace
 
-HEAD, LONGEST_LINE = 1 << 16, 1 << 26
-UTF_16 = (b"\xff\xfe", b"\xfe\xff")
 NATIVE = "parquet"
 
 
@@ -170,29 +166,6 @@ def _history_in(folder: Path) -> Path:
             help="name the files: tracekit analyze FILE...",
         )  # fmt: skip
     return found[0]
-
-
-def head_of(path: Path) -> bytes:
-    """The first 64 KiB of a file and the rest of that line, of its contents where it is gzip; nothing where the gzip is
-    broken at once."""
-    with path.open("rb") as stream:
-        if stream.read(2) != b"\x1f\x8b":
-            stream.seek(0)
-            return _head(stream)
-    try:
-        with gzip.open(path) as contents:
-            return _head(contents)
-    except (OSError, EOFError, zlib.error):
-        return b""
-
-
-def _head(stream: BinaryIO | gzip.GzipFile) -> bytes:
-    head = stream.read(HEAD)
-    if head.startswith(UTF_16):
-        from tracekit.formats.text import as_utf8
-
-        return as_utf8(head)
-    return head if b"\n" in head else head + stream.readline(LONGEST_LINE)
 
 
 def _named(name: str) -> Format:

@@ -19,11 +19,11 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.formats.edn import dumps
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
 from tracekit.formats.times import nanoseconds, resolution
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.history.canonical import json_text
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.rows import Table, read_table
@@ -437,7 +437,7 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
         return _spread(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
     as_json = target == "value" or (target == "key" and kinds != {str})
     if as_json or not values.is_text:
-        return _spread(values, list(map(dumps, values.items)) if as_json else values.labels, pa.string())
+        return _spread(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
     return _spread(values, values.distinct, pa.string())
 
 

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.threads import parallel_map
-from tracekit.formats.text import Rejects, offsets_of
+from tracekit.formats.text import Rejects, split_lines, strip_colours
 from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.mapping import Layout
 from tracekit.mappings.templates import UNFITTED, Template, apply_templates
@@ -36,7 +36,6 @@ PAIRS = "pairs"
 DELIMITERS = ",;\t|"
 TITLE = 20
 """Lines that may stand above a table."""
-_COLOURS = re.compile(rb"\x1b\[[0-9;]*m")
 _STEP = re.compile(r"(?:^|\.)([^.\[\]]+)|\[(\d{0,9}|#)\]")
 
 
@@ -236,7 +235,7 @@ def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], re
 
     paths: of the columns that will be asked for; all others cost more.
     """
-    lines, texts = split_lines(data, feeds=layout.kind == "jsonl")
+    lines, texts = split_lines(strip_colours(data), keep_ends=layout.kind == "jsonl")
     for kept in layout.filters:
         if kept.expression is not None:
             lines, texts = _only(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
@@ -264,32 +263,6 @@ def chosen_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
 def stem(file: Path) -> str:
     """A file's name without its endings."""
     return re.sub(r"(?<=.)\..*", "", file.name)
-
-
-def split_lines(data: bytes, *, feeds: bool) -> tuple[Int64, pa.Array]:
-    """The lines that are not empty, with their numbers. O(bytes).
-
-    feeds: with their line feeds, where these do not matter; then nothing is copied.
-    """
-    if b"\x1b" in data:
-        data = _COLOURS.sub(b"", data)
-    if b"\r" in data:
-        data = data.replace(b"\r\n", b"\n") if b"\n" in data else data.replace(b"\r", b"\n")
-    found = offsets_of(b"\n", data)
-    starts, ends = np.append(0, found + 1), np.append(found, len(data))
-    full = np.flatnonzero(ends > starts)
-    if feeds:
-        strings = _strings(data, np.append(starts, len(data)))
-        if len(full) and full[-1] == len(full) - 1:  # empty lines stand at most at the end, as after the last feed
-            return full + 1, strings[: len(full)]
-        return full + 1, strings.take(pa.array(full))
-    # Lines and the feeds between them are the strings of one array over the whole text.
-    strings = _strings(data, np.append(np.stack([starts, ends], axis=1).reshape(-1), len(data)))
-    return full + 1, strings.take(pa.array(2 * full))
-
-
-def _strings(data: bytes, bounds: Int64) -> pa.LargeStringArray:
-    return pa.LargeStringArray.from_buffers(len(bounds) - 1, pa.py_buffer(bounds), pa.py_buffer(data))
 
 
 def _only(rows: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: str) -> tuple[Int64, pa.Array]:

@@ -10,9 +10,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.errors import TracekitError
-from tracekit.formats.text import Rejects, first_line
+from tracekit.formats.text import Rejects, first_line, open_stream, read_block
 from tracekit.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
-from tracekit.formats.tracing.json_records import open_stream, read_block
 from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.formats.tracing.span_table import FIELDS, SpanTable
 from tracekit.formats.values import Values

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, coded, constant, first_line, numbered_lines, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
@@ -53,7 +53,8 @@ def read(path: Path) -> list[Trace]:
     rejects = Rejects(path.name)
     rows: list[tuple[str, str, str, str]] = []
     lines: list[int] = []
-    for number, line in enumerate(data.decode().split("\n"), 1):
+    for number, raw in numbered_lines(data):
+        line = raw.decode()
         match = _LINE.fullmatch(line)
         if match is None:
             if line.strip() and not line.lstrip().startswith("#"):

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.errors import TracekitError
-from tracekit.formats.text import coded, constant, first_line
+from tracekit.formats.text import all_lines, coded, constant, first_line
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
@@ -78,7 +78,7 @@ class Text:
     @classmethod
     def of_lines(cls, path: Path, data: bytes, line: str, want: str) -> Text:
         """Raises TracekitError TK245 at the first line that is not blank and does not match; `want` says what would."""
-        lines = pc.split_pattern(pa.array([data], pa.large_binary()), "\n").values
+        lines = all_lines(data)
         wrong = pc.index(pc.match_substring_regex(lines, rf"^\s*(?:{line})?\s*$"), False).as_py()
         if wrong >= 0:
             raise TracekitError(

@@ -26,7 +26,15 @@ from tracekit.formats.etcd_raft.events import Event, Message
 from tracekit.formats.etcd_raft.logs import Replay
 from tracekit.formats.etcd_raft.members import Configurations
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, collector_paused, first_line, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Rejects,
+    collector_paused,
+    first_line,
+    first_lines,
+    numbered_lines,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
@@ -63,8 +71,7 @@ NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first hundred lines is a trace line."""
-    lines = head.split(b"\n", 100)[:100]
-    return any(b'"trace"' in line and isinstance(_event(line, 0), Event) for line in lines)
+    return any(b'"trace"' in line and isinstance(_event(line, 0), Event) for line in first_lines(head, 100))
 
 
 def read(path: Path) -> list[Trace]:
@@ -163,13 +170,13 @@ class _Rows:
 
 
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
-    lines = data.split(b"\n")
-    for number, line in enumerate(lines, 1):
+    unterminated = data.count(b"\n") + 1
+    for number, line in numbered_lines(data):
         event = _event(line, number)
         if isinstance(event, Event):
             yield event
         elif line.strip():
-            torn = event == NOT_JSON and number == len(lines)
+            torn = event == NOT_JSON and number == unterminated
             rejects.add(number, TORN if torn else event, line.decode("utf-8", "replace"))
 
 

@@ -14,6 +14,7 @@ from tracekit.base.arrays import Int64
 from tracekit.formats import edn
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
 from tracekit.formats.text import offsets_of
+from tracekit.history.canonical import json_text
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 
@@ -184,7 +185,7 @@ def canonical_edn(text: str) -> str | None:
 
 def _canonical_json(text: str) -> str | None:
     form = json.loads(text, object_pairs_hook=_object, parse_constant=str)
-    return None if form is None else edn.dumps(form)
+    return None if form is None else json_text(form)
 
 
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:

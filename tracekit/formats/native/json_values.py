@@ -15,7 +15,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.formats.edn import dumps
+from tracekit.history.canonical import json_text
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.schema import Type
 
@@ -92,7 +92,7 @@ class Values:
         found = _found(values, kinds) if want is None else None
         if found is not None:
             return found, False
-        return pa.array([None if v is None else dumps(v) for v in values], pa.string()), True
+        return pa.array([None if v is None else json_text(v) for v in values], pa.string()), True
 
     def _fitting(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
         fitted = [None if v is None else fit(v) for v in values]
@@ -224,6 +224,6 @@ def _json_of(array: pa.Array) -> pa.Array:
         return array.cast(pa.string())
     if pa.types.is_string(array.type):
         encoded = array.dictionary_encode()
-        quoted = pa.array([dumps(text) for text in encoded.dictionary.to_pylist()], pa.string())
+        quoted = pa.array([json_text(text) for text in encoded.dictionary.to_pylist()], pa.string())
         return pc.take(quoted, encoded.indices)
-    return pa.array([None if v is None else dumps(v) for v in array.to_pylist()], pa.string())
+    return pa.array([None if v is None else json_text(v) for v in array.to_pylist()], pa.string())

@@ -6,11 +6,8 @@ the run declares, ``{"tracekit.complete": true}`` that nothing is missing before
 
 from __future__ import annotations
 
-import gc
 import json
 import re
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -22,7 +19,16 @@ from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want
 from tracekit.formats.native.log_metadata import Metadata
-from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Rejects,
+    collector_paused,
+    constant,
+    first_line,
+    first_lines,
+    line_batches,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import as_log
@@ -51,7 +57,7 @@ def can_read(path: Path, head: bytes) -> bool:
 
     A kind in capitals is none of the schema's; its row is set aside, which says more than that no format fits.
     """
-    for line in head.split(b"\n", 20)[:20]:
+    for line in first_lines(head, 20):
         row = _object(line)
         if row is not None:
             return _declares(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
@@ -71,7 +77,7 @@ def read(path: Path) -> list[Trace]:
     """
     data = read_bytes(path)
     log = _Log(path, data)
-    with _no_collector():
+    with collector_paused():
         log.parse()
     if not log.lines and not log.metadata.sections:
         raise wrong_format(path, NAME, first_line(data), f"events such as  {EXAMPLE}")
@@ -93,7 +99,7 @@ class _Log:
 
     def parse(self) -> None:
         """Every line: an event, metadata, or set aside."""
-        for first, lines in _batches(self.data):
+        for first, lines in line_batches(self.data, BATCH):
             rows = _parsed(lines)
             if all(type(row) is dict and "kind" in row for row in rows):
                 self._settle_torn(rows[0])
@@ -241,18 +247,6 @@ def _type(name: str) -> str | None:
     return field.type.value
 
 
-@contextmanager
-def _no_collector() -> Iterator[None]:
-    """What is parsed holds no cycles; the garbage collector would look at it again and again, a third of the time."""
-    enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if enabled:
-            gc.enable()
-
-
 def _declares(row: dict[str, Any]) -> bool:
     """Whether a line speaks of the run, and is no event."""
     return "kind" not in row and any(key.startswith(DECLARES) for key in row)
@@ -272,18 +266,6 @@ def _object(line: bytes) -> dict[str, Any] | None:
     except ValueError:
         return None
     return row if isinstance(row, dict) else None
-
-
-def _batches(data: bytes) -> Iterator[tuple[int, list[bytes]]]:
-    """The lines of a text, many at a time, with the number of the first."""
-    start, number = 0, 1
-    while start < len(data):
-        end = min(start + (BATCH << 11), len(data))
-        end = data.find(b"\n", end) + 1 or len(data)
-        lines = data[start:end].removesuffix(b"\n").split(b"\n")
-        for first in range(0, len(lines), BATCH):
-            yield number + first, lines[first : first + BATCH]
-        start, number = end, number + len(lines)
 
 
 def _parsed(lines: list[bytes]) -> list[Any]:

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import TRANSACTION, Objects, Values
-from tracekit.formats.text import Rejects, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.join import as_log
@@ -125,7 +125,7 @@ def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray
 def _lines(data: bytes) -> NDArray[np.int64]:
     """The line on which each row after the header begins; blank lines are no rows."""
     text = np.frombuffer(data, np.uint8)
-    feeds = np.flatnonzero(text == 10)
+    feeds = offsets_of(b"\n", data)
     outside = np.cumsum(text == 34)[feeds] % 2 == 0 if len(feeds) else np.zeros(0, np.bool_)
     starts = np.concatenate([[0], feeds[outside] + 1])
     ends = np.append(feeds[outside], len(text))

@@ -9,7 +9,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.words import count
-from tracekit.formats.edn import dumps
+from tracekit.history.canonical import json_text
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
@@ -86,4 +86,4 @@ def _array(values: list[Any]) -> pa.Array:
             return array
     except (pa.ArrowException, TypeError, ValueError, OverflowError):
         pass
-    return pa.array([value if isinstance(value, str | None) else dumps(value) for value in values], pa.string())
+    return pa.array([value if isinstance(value, str | None) else json_text(value) for value in values], pa.string())

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import gzip
 import re
-import zlib
 from collections.abc import Callable, Iterator, Sized
 from contextlib import closing
 from pathlib import Path
-from typing import IO, Any, Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 import numpy as np
 import orjson
@@ -16,8 +14,13 @@ from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable
 from tracekit.base.words import SHOWN
-from tracekit.errors import TracekitError
-from tracekit.formats.text import BYTE_ORDER_MARKS, Rejects, as_utf8, read_bytes
+from tracekit.formats.text import (
+    Rejects,
+    as_utf8,
+    numbered_lines,
+    open_stream,
+    read_block,
+)
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 
@@ -136,9 +139,9 @@ class _Reader:
         if self.by_line:  # lines before it are no documents
             start = text.rstrip().rfind(b"\n") + 1
             before, text, safe = text[:start], text[start:], safe - start
-            for k, dirt in enumerate(before.split(b"\n")):
-                if dirt.strip():
-                    self.rejects.add(line + k, NO_JSON, dirt[:SHOWN].decode("utf-8", "replace"))
+            for number, noise in numbered_lines(before, first=line):
+                if noise.strip():
+                    self.rejects.add(number, NO_JSON, noise[:SHOWN].decode("utf-8", "replace"))
             line += before.count(b"\n")
         shown = text.strip()[:SHOWN].decode("utf-8", "replace")
         if torn and shown:
@@ -217,30 +220,3 @@ def _is_by_line(text: bytes) -> bool:
     """Whether each line is a document: the first one is, or is none because it is no JSON at all."""
     first, _, rest = text.lstrip().partition(b"\n")
     return bool(rest.strip()) and (first[:1] not in (b"{", b"[") or loads(first) is not None)
-
-
-def open_stream(path: Path) -> IO[bytes]:
-    """The file's contents, decompressed where it is gzip; of UTF-16, which is rare, all at once."""
-    try:
-        stream: IO[bytes] = path.open("rb")
-    except OSError as error:
-        raise TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror)) from None
-    head = stream.read(3)
-    stream.seek(3 if BYTE_ORDER_MARKS.get(head) else 0)
-    if head.startswith(b"\x1f\x8b"):
-        stream.close()
-        return gzip.open(path)  # type: ignore[return-value]
-    if BYTE_ORDER_MARKS.get(head[:2]):
-        import io
-
-        stream.close()
-        return io.BytesIO(read_bytes(path))
-    return stream
-
-
-def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
-    """The next bytes; fewer than `size` only at the end. Raises TracekitError TK202 for broken gzip."""
-    try:
-        return stream.read(size)
-    except (OSError, EOFError, zlib.error) as error:
-        raise TracekitError("TK202", "the gzip data are damaged", at=str(path), found=str(error)) from None

@@ -17,8 +17,7 @@ from typing import IO, TYPE_CHECKING, Any
 import numpy as np
 
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, collector_paused
-from tracekit.formats.tracing.json_records import open_stream, read_block
+from tracekit.formats.text import Rejects, collector_paused, open_stream, read_block
 from tracekit.formats.tracing.messages import Field, ProtobufMessages
 from tracekit.formats.tracing.otlp import BATCH, add_spans, service_of
 from tracekit.formats.tracing.spans import Spans, no_spans

@@ -18,8 +18,17 @@ from tracekit.base.arrays import Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, wrong_format
-from tracekit.formats.tracing.json_records import CUT, Records, open_stream, read_block, read_records
+from tracekit.formats.text import (
+    Rejects,
+    coded,
+    collector_paused,
+    constant,
+    first_line,
+    open_stream,
+    read_block,
+    wrong_format,
+)
+from tracekit.formats.tracing.json_records import CUT, Records, read_records
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import combined, ordinals, roots
 from tracekit.trace.assemble import assemble

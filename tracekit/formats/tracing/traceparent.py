@@ -18,11 +18,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, coded, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, coded, first_line, read_bytes, split_lines, strip_colours, wrong_format
 from tracekit.formats.times import nanoseconds
 from tracekit.formats.tracing.span_table import cells
 from tracekit.formats.values import Values
-from tracekit.mappings.rows import split_lines
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
@@ -67,7 +66,7 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK101, TK202; TK201 where no line has one.
     """
     data, rejects = read_bytes(path), Rejects(path.name)
-    numbers, every = split_lines(data, feeds=False)
+    numbers, every = split_lines(strip_colours(data))
     context = _find(every, CONTEXT)
     valid = numbers_of(pc.invert(pc.match_substring_regex(context, "^0+-|-0+$")).fill_null(False))
     if not valid.any():

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Rejects, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.zookeeper.ensemble import SERVER, as_fragment
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
@@ -72,7 +72,7 @@ def read(path: Path) -> list[Trace]:
 
 def _rows(data: bytes, rejects: Rejects) -> Iterator[dict[str, Any]]:
     """Few lines matter, so the text is searched for each phrase and never split."""
-    breaks = np.concatenate([[-1], np.flatnonzero(np.frombuffer(data, np.uint8) == ord("\n")), [len(data)]])
+    breaks = np.concatenate([[-1], offsets_of(b"\n", data), [len(data)]])
     for name, role, phrase, rest in MESSAGES:
         for found in re.finditer(re.escape(phrase).encode() + b".*", data):
             line = int(np.searchsorted(breaks, found.start()))

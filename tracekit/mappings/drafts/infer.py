@@ -18,7 +18,15 @@ import pyarrow as pa
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.formats.text import BINARY, Rejects, collector_paused, first_line, read_bytes
+from tracekit.formats.text import (
+    Rejects,
+    collector_paused,
+    first_line,
+    is_binary,
+    numbered_lines,
+    read_bytes,
+    strip_colours,
+)
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.doubts import with_doubts
 from tracekit.mappings.drafts.guesses import rank
@@ -171,10 +179,10 @@ def _event(trace: Trace, row: int) -> str:
 
 def _drafted(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:
     """The mapping without its comments, and what a line of the logs is; by the first layout that a check can use."""
-    beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
+    beginnings = [strip_colours(log[: 1 << 22]).decode("utf-8", "replace").splitlines() for log in logs]
     some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
-    lines = [re.sub(r"\x1b\[[0-9;]*m", "", line) for line in some if line.strip()]
-    if not lines or first_line(logs[0]) == BINARY:
+    lines = [line for line in some if line.strip()]
+    if not lines or is_binary(logs[0]):
         raise _nothing(files[0], first_line(logs[0]))
     fallback = None
     for written, paths in _layouts(files[0], lines):
@@ -241,7 +249,7 @@ def _unused(log: LogColumns, tables: Tables) -> list[str]:
 def _are_chatter(data: bytes, log: LogColumns) -> bool:
     """Whether no line that the pattern leaves out holds a message that means something."""
     read = set(log.table.lines.tolist())
-    others = [line.decode("utf-8", "replace") for k, line in enumerate(data.split(b"\n"), 1) if k not in read]
+    others = [line.decode("utf-8", "replace") for k, line in numbered_lines(data) if k not in read]
     anywhere = [compile_template(f"... {template.text}", template.meaning) for template in log.templates]
     return bool(anywhere) and not any(t.expression.found_in(pa.array(others, pa.string())).any() for t in anywhere)
 
