@@ -23,6 +23,13 @@ def test_against_sets(one: list[int], other: list[int]) -> None:
     assert difference(first, second).tolist() == sorted({*one} - {*other})
 
 
+@given(st.lists(st.tuples(*[st.integers(-3, 3) | st.sampled_from([-(2**63), 2**40, 2**63 - 1])] * 3)))
+def test_combined_codes_compare_like_their_rows(rows: list[tuple[int, int, int]]) -> None:
+    codes = sets.combine_codes(*np.array(rows, np.int64).reshape(-1, 3).T)
+    assert (codes >= 0).all()
+    assert sets.factorize(codes)[1].tolist() == [sorted(set(rows)).index(row) for row in rows]
+
+
 def columns(n: int) -> st.SearchStrategy[Any]:
     """Of every width, and with ranges on both sides of what can be packed."""
     ranges = [st.integers(-3, 3), st.integers(0, 2**29), st.integers(0, 2**60), st.integers(2**63 - 4, 2**63 - 1)]

@@ -76,6 +76,22 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
     return ordered[new], codes
 
 
+def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
+    """One non-negative code for each row of several integer columns. The codes compare like the rows do as tuples.
+
+    They are not consecutive; `factorize` makes them so. O(n), or O(n log n) if the ranges do not fit in 62 bits.
+    """
+    codes, span = np.zeros(len(columns[0]), np.int64), 1
+    for column in columns:
+        low = int(column.min(initial=0))
+        width = int(column.max(initial=0)) - low + 1
+        if span * width >= 1 << 62:  # Renumber both, so that the product cannot overflow.
+            column, low, width = factorize(column)[1], 0, len(column) + 1
+            codes, span = factorize(codes)[1], len(column) + 1
+        codes, span = codes * width + np.subtract(column, low, dtype=np.int64), span * width
+    return codes
+
+
 def inverse_permutation(order: NDArray[np.integer[Any]]) -> Int64:
     """The position of each of 0..n-1 in `order`, which holds each of them once. O(n)."""
     positions = np.empty(len(order), np.int64)

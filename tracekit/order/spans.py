@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
@@ -152,14 +152,7 @@ def text_codes(trace: Trace, name: str, rows: Int64) -> Int64:
 
 def combined(*columns: Int64) -> Int64:
     """One number for each combination of numbers from -1 on: 0, 1, 2, ..."""
-    key = np.zeros(len(columns[0]), np.int64)
-    for column in columns:
-        size = int(column.max(initial=0)) + 2
-        if int(key.max(initial=0)) >= (1 << 62) // size:
-            _, key = factorize(key)
-        key = key * size + column + 1
-    numbers: Int64 = factorize(key)[1]
-    return numbers
+    return factorize(combine_codes(*columns))[1]
 
 
 def ordinals(key: Int64, seq: Int64) -> Int64:

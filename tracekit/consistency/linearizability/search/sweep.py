@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize, order_by, unique
+from tracekit.base.arrays import Int64, combine_codes, factorize, order_by, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.consistency.cells import Cells
 from tracekit.consistency.findings import Undecided
@@ -198,10 +198,7 @@ class Sweep:
         n = len(self.cells.key)
         actions = np.zeros((n, moves.ACTION), np.int64)
         columns = (a.equals, a.or_equals, a.differs, a.effect, a.argument)
-        same = np.zeros(n, np.int64)
-        for column in columns:
-            values, code = factorize(column)
-            _, same = factorize(same * (len(values) + 1) + code)
+        _, same = factorize(combine_codes(*columns))
         plain = (a.equals == ANY) & (a.differs == ANY) & (a.effect >= 0)
         deadline = np.full(n, NEVER, np.int64)
         completions = np.flatnonzero(self.events & 1)
