@@ -18,7 +18,7 @@ from tracekit.base.words import count
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES
 from tracekit.rules.facts import Facts
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.rules.past import Past
 from tracekit.rules.rule import Finding, every, one, rule, together
@@ -74,13 +74,15 @@ class Broadcasts(Timeline):
             found = np.flatnonzero(isin(own.message, asked))
             for k in range(max(0, found[0] - 2), min(len(own), found[-1] + 3, found[0] + 8)) if len(found) else ():
                 table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", self.message(own.at[k]))
-        return table.moment("Messages in the order in which each process delivered them")
+        return table.picture("Messages in the order in which each process delivered them")
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Deliveries that do not say of what."""
         nameless = self.delivered.at[self.delivered.message < 0]
         why = f"{count(len(nameless), 'delivery')} without broadcast.message"
-        return not_recorded(self.execution, *needs) or tuple(f"{why} (first: {self.event(at)})" for at in nameless[:1])
+        return missing_fields(self.execution, *needs) or tuple(
+            f"{why} (first: {self.event(at)})" for at in nameless[:1]
+        )
 
     @cached_property
     def unrecorded(self) -> str:
@@ -97,7 +99,7 @@ class Broadcasts(Timeline):
 def integrity(b: Broadcasts) -> Finding:
     """A process delivers a message at most once, and only if it was broadcast before."""
     delivered, sent = (steps[steps.message >= 0] for steps in (b.delivered, b.broadcast))
-    case, source = delivered.joined(sent, "message")
+    case, source = delivered.join(sent, "message")
     early = Past(b, unique(b.process), {}).precedes(delivered.at[case], sent.at[source])
     answers = np.full(len(delivered), MAYBE if b.unrecorded else NO)
     answers[case[early]] = NO
@@ -136,7 +138,7 @@ def integrity(b: Broadcasts) -> Finding:
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
     steps = b.delivered[b.delivered.message >= 0].first("life", "message").by("at")
-    one, other = steps.joined(steps, "message")
+    one, other = steps.join(steps, "message")
     both = Common(steps.at[one], steps.at[other], steps.life[one], steps.life[other])
     pairs = both[both.life < both.other].per("life", "other")
     both, same = pairs.facts, np.diff(pairs.of) == 0

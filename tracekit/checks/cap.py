@@ -106,13 +106,13 @@ class Partitions(Timeline):
     @cached_property
     def invoked(self) -> Int64:
         """Shape (m,): the place at which each operation begins."""
-        return self.places[self.execution.operations.row]
+        return self.positions[self.execution.operations.row]
 
     @cached_property
     def ended(self) -> Int64:
         """Shape (m,): the place at which it ends; -1: nowhere."""
         completion = self.execution.operations.completion
-        return np.where(completion >= 0, self.places[completion], -1)
+        return np.where(completion >= 0, self.positions[completion], -1)
 
     @cached_property
     def answer(self) -> Int64:
@@ -130,7 +130,7 @@ class Partitions(Timeline):
     def answered_at(self) -> Int64:
         """Shape (m,): when it was sent; where that is not known, when the operation ended; -1: never."""
         sent = np.where(self.answer >= 0, self.execution.messages.send_of[self.rows[self.answer]], -1)
-        return np.where(self.ended < 0, -1, self.time[np.where(sent >= 0, self.places[sent], self.ended)])
+        return np.where(self.ended < 0, -1, self.time[np.where(sent >= 0, self.positions[sent], self.ended)])
 
     @cached_property
     def arrived(self) -> Int64:
@@ -138,7 +138,7 @@ class Partitions(Timeline):
         arrived, send_of = self.time.copy(), self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
         received = received[order_by(-self.time[received])]  # of several copies the first counts
-        arrived[self.places[send_of[received]]] = self.time[received]
+        arrived[self.positions[send_of[received]]] = self.time[received]
         return arrived
 
     @cached_property

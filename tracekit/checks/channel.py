@@ -20,7 +20,7 @@ from tracekit.order.matching import Origin
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
 from tracekit.rules.gaps import DeclaredWhole, earlier_receipts
-from tracekit.rules.rows import Codes, Rows
+from tracekit.rules.rows import Codes, RowView
 from tracekit.rules.rule import Finding, never, rule, together
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
@@ -41,7 +41,7 @@ class Receipts(Facts):
     send: Int64
 
 
-class Channels(Rows):
+class Channels(RowView):
     """Messages by their ends. The channel from p to q is all that p sends to q."""
 
     def __init__(self, execution: Execution) -> None:

@@ -14,8 +14,8 @@ from tracekit.order.clocks import Pair, Readings
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
-from tracekit.rules.rows import Rows
-from tracekit.rules.rule import SHOWN, Finding, never, rule
+from tracekit.rules.rows import RowView
+from tracekit.rules.rule import MAX_NAMED, Finding, never, rule
 from tracekit.trace.schema import Kind
 
 FITTED = 5000
@@ -37,7 +37,7 @@ def _declared(execution: Execution) -> bool:
     return bool(bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | ("vclock" in trace)]].any())
 
 
-class Times(Rows):
+class Times(RowView):
     """Physical clocks as recorded, ns.
 
     Attributes
@@ -142,7 +142,7 @@ def _measured(times: Times) -> tuple[dict[str, Any], str]:
         "readings that fall within a process": int((same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()),
         "pairs of clocks": len(readings.exchanges),
         "pairs that no linear clocks explain": len(bent),
-        "bounds": [_bounds(readings, pair) for pair in islice(chain(bent, straight), SHOWN)],
+        "bounds": [_bounds(readings, pair) for pair in islice(chain(bent, straight), MAX_NAMED)],
     }
     differ = f"clocks differ by at least {duration(most)}" if most else "clocks may agree"
     left = f" ({count(len(drifting) - FITTED, 'pair')} not examined)" if len(drifting) > FITTED else ""

@@ -17,8 +17,8 @@ from tracekit.base.words import both, count, listed
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES
-from tracekit.rules.facts import Facts, differing
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.rules.table import Table
@@ -48,7 +48,7 @@ class Consensus(Timeline):
         """Events of a name that say which value, in file order; and in which instance, where any event says that."""
         instance, value = self.numbers("consensus.instance"), self.values("consensus.value")
         number = self.numbers("consensus.round")
-        number = self.carried(number, number >= 0)
+        number = self.carry_forward(number, number >= 0)
         at = np.flatnonzero(self.named(name) & (value >= 0) & ((instance >= 0) | ~(instance >= 0).any()))
         return self.in_file_order(Values(at, instance[at], self.process[at], value[at], number[at]))
 
@@ -73,12 +73,12 @@ class Consensus(Timeline):
         for column, values in (("proposes", self.inputs), ("decides", self.decided)):
             for at in values[values.instance == instance].at[:PROCESSES]:
                 table.add(at, self.name(at), column, self.value("consensus.value", at))
-        return table.moment(f"Values proposed and decided{self.instance(places[-1])}")
+        return table.picture(f"Values proposed and decided{self.instance(places[-1])}")
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Decisions that do not say for what."""
         decided = self.named("consensus.decide")
-        missing = not_recorded(self.execution, *needs) if decided.any() else ()
+        missing = missing_fields(self.execution, *needs) if decided.any() else ()
         return missing or self.partly_recorded(decided, "consensus.instance")
 
     @cached_property
@@ -98,7 +98,7 @@ def agreement(c: Consensus) -> Finding:
     """No two processes decide differently."""
 
     def describe(alike: Values) -> Violation:
-        places = differing(alike, "value")[1].at.tolist()
+        places = first_difference(alike, "value")[1].at.tolist()
         names, values = [c.name(at) for at in places], [c.value("consensus.value", at) for at in places]
         return c.violation(
             "different-values-decided",

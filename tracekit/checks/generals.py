@@ -13,8 +13,8 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import both, count, listed
 from tracekit.results import Violation
 from tracekit.rules.answers import answer
-from tracekit.rules.facts import Facts, differing
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -65,7 +65,7 @@ class Generals(Timeline):
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Orders that are not recorded, or in another type."""
         obeyed = self.named("generals.obey")
-        missing = not_recorded(self.execution, "generals.order") if obeyed.any() else ()
+        missing = missing_fields(self.execution, "generals.order") if obeyed.any() else ()
         return missing or self.partly_recorded(obeyed, "generals.battle")
 
     def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
@@ -80,7 +80,7 @@ class Generals(Timeline):
             column, what = (f"{names[self.peer[at]]} says", order) if heard[at] else ("does", f"{verb}: {order}")
             table.add(at, names[self.process[at]], column, what)
         said = [f"{name} says" for name in names]
-        return table.moment(f"What each loyal general heard{self.battle(places[-1])}, and what he did", said)
+        return table.picture(f"What each loyal general heard{self.battle(places[-1])}, and what he did", said)
 
     @cached_property
     def broken_assumptions(self) -> tuple[str, ...]:
@@ -98,7 +98,7 @@ def agreement(g: Generals) -> Finding:
     """IC1: all loyal lieutenants obey the same order."""
 
     def describe(alike: Orders) -> Violation:
-        first, second = differing(alike, "order")[1].at.tolist()
+        first, second = first_difference(alike, "order")[1].at.tolist()
         names, orders = ([f(at) for at in (first, second)] for f in (g.name, lambda at: g.value("generals.order", at)))
         return g.violation(
             "different-orders-obeyed",
@@ -117,7 +117,7 @@ def agreement(g: Generals) -> Finding:
 @rule(Generals, "generals.validity", "obeyed order", method="orders obeyed, against those given")
 def validity(g: Generals) -> Finding:
     """IC2: if the commander is loyal, every loyal lieutenant obeys the order that he sends."""
-    lieutenant, commander = g.obeyed.joined(g.given, "battle")
+    lieutenant, commander = g.obeyed.join(g.given, "battle")
     obeyed, given = g.obeyed[lieutenant], g.given[commander]
 
     def describe(i: int) -> Violation:

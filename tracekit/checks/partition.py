@@ -18,8 +18,8 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, answer
-from tracekit.rules.facts import Facts, differing, spans
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.facts import Facts, expand_ranges, first_difference
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.real_time import RealTime
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.rules.table import Table
@@ -139,13 +139,13 @@ class Partitions(Timeline):
             for at in records.at[(records.partition == self.partition[places[-1]]) & isin(records.offset, near)]:
                 record = self.value("partition.record", at) if "partition.record" in self.trace else None
                 table.add(at, f"{self.name(at)} {verb}", f"offset {offset[at]}", "✓" if record is None else record)
-        return table.moment(f"Records of {self.value('partition.name', places[-1])}", (f"offset {k}" for k in near))
+        return table.picture(f"Records of {self.value('partition.name', places[-1])}", (f"offset {k}" for k in near))
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Events that do not say where."""
         found = self.nameless
         why = f"{count(len(found), 'event')} without partition.name or partition.offset"
-        return not_recorded(self.execution, *needs) or tuple(f"{why} (first: {self.event(at)})" for at in found[:1])
+        return missing_fields(self.execution, *needs) or tuple(f"{why} (first: {self.event(at)})" for at in found[:1])
 
 
 @rule(Partitions, "partition.one-record", "offset", "partition.name", "partition.offset", "partition.record")
@@ -155,7 +155,7 @@ def one_record(p: Partitions) -> Finding:
     records = p.in_file_order(records[records.record >= 0])
 
     def describe(alike: Records) -> Violation:
-        first, second = differing(alike, "record")[1].at.tolist()
+        first, second = first_difference(alike, "record")[1].at.tolist()
         one, other = (str(p.value("partition.record", at)) for at in (first, second))
         return p.violation(
             "two-records-at-one-offset",
@@ -183,7 +183,7 @@ def durability(p: Partitions) -> Finding:
     # Which of the missing records lie between two deliveries: all three in one order of partitions and offsets
     codes = (missing + got[low] + got[high]).codes("partition", "offset")
     places, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
-    step, case = spans(np.searchsorted(places, before), np.searchsorted(places, after))
+    step, case = expand_ranges(np.searchsorted(places, before), np.searchsorted(places, after))
     sure = got.held[low[step]] & (step < len(steps))
     by = order_by(case, ~sure, step)
     passed, which = np.unique(case[by], return_index=True)
@@ -250,7 +250,7 @@ def ownership(p: Partitions) -> Finding:
     late = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
     late = late[::-1].first("since")  # the last after each revocation: if any came too late, it did
     given, taken = p.turns(late.since), p.turns(np.flatnonzero(assigned))
-    case, other = given.joined(taken, "partition", "group")
+    case, other = given.join(taken, "partition", "group")
     time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
     proven = p.shows(assigned)[p.process[late.at[case]]] & (p.process[late.at[case]] != p.process[taken.at[other]])
     proven &= time.before(given.at[case], taken.at[other]) & time.before(taken.at[other], late.at[case])

@@ -19,8 +19,8 @@ from tracekit.base.words import both, count
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 from tracekit.rules.answers import answer
-from tracekit.rules.facts import Facts, differing
-from tracekit.rules.fields import not_recorded, recorded
+from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.fields import is_recorded, missing_fields
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -112,7 +112,7 @@ class Machines(Timeline):
         places = _Place(at, self.process[at], self.values("smr.machine")[at])
         unnamed = (places.machine < 0) & stops[at]
         kept = places[places.machine >= 0].first("process", "machine")
-        which, of = places[unnamed].joined(kept, "process")
+        which, of = places[unnamed].join(kept, "process")
         if len(which):
             each = replace(places[unnamed][which], machine=kept.machine[of])
             places = places[~unnamed | ~places.among(kept, "process")] + each
@@ -151,7 +151,7 @@ class Machines(Timeline):
     @cached_property
     def _unreadable(self) -> tuple[str, ...]:
         present = [name for name in FIELDS if self.present(name).any()]
-        reasons = not_recorded(self.execution, *present)
+        reasons = missing_fields(self.execution, *present)
         says = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
         says &= ~self.kind(Kind.CRASH, Kind.RESTART, Kind.FAULT)
         unnamed = np.flatnonzero(says & (self.values("smr.machine") < 0))
@@ -175,7 +175,7 @@ class Machines(Timeline):
             what = self.value("smr.state" if states and self.present("smr.state")[at] else "smr.command", at)
             table.add(at, self.name(at), f"index {steps.index[step]}", what)
         title = f"{'States' if states else 'Commands applied'}, by index"
-        return table.moment(title, [f"index {index}" for index in indices])
+        return table.picture(title, [f"index {index}" for index in indices])
 
     def where(self, steps: Steps) -> str:
         """``index 8``, or ``index 8 of machine shard-1``."""
@@ -192,7 +192,7 @@ def slot_agreement(machines: Machines) -> Finding:
     applied = machines.in_file_order(machines.steps[machines.applied])
 
     def describe(alike: Steps) -> Violation:
-        _, pair = differing(alike, "command")
+        _, pair = first_difference(alike, "command")
         commands = [machines.value("smr.command", at) for at in pair.at]
         names, index = [machines.name(at) for at in pair.at], pair.index[0]
         return machines.violation(
@@ -217,7 +217,7 @@ def state(machines: Machines) -> Finding:
     states = steps[(steps.index >= 0) & (steps.state >= 0)]
 
     def describe(alike: Steps) -> Violation:
-        _, pair = differing(alike, "state")
+        _, pair = first_difference(alike, "state")
         digests, names = ([f(at) for at in pair.at] for f in (partial(machines.value, "smr.state"), machines.name))
         same = bool(pair.command[0] == pair.command[1] >= 0)
         though = f", although both applied {machines.value('smr.command', pair.at[0])}" if same else ""
@@ -230,7 +230,7 @@ def state(machines: Machines) -> Finding:
             rivals=pair.at,
         )
 
-    missing = () if len(states) or not machines.applied.any() else not_recorded(machines.execution, "smr.state")
+    missing = () if len(states) or not machines.applied.any() else missing_fields(machines.execution, "smr.state")
     return one(
         "state", per=["slot"], of=states, describe=describe, certain=np.full(len(states), True), examined=len(states),
         reasons=machines.without_index("state") or missing,
@@ -269,7 +269,7 @@ def exactly_once(machines: Machines) -> Finding:
     steps = machines.steps
     of_client = machines.applied & (steps.request >= 0)
     if not of_client.any():
-        return Finding(0, reasons=not_recorded(machines.execution, "smr.request") if machines.applied.any() else ())
+        return Finding(0, reasons=missing_fields(machines.execution, "smr.request") if machines.applied.any() else ())
     earlier = _executed_again(machines, of_client & steps.executed)
     again = np.flatnonzero(earlier >= 0)
     repeated = _Repeated(again, earlier[again])
@@ -295,7 +295,7 @@ def exactly_once(machines: Machines) -> Finding:
     assumed = "every command applied was executed (assumed: smr.executed is not recorded)"
     return Finding(
         int(of_client.sum()), range(len(repeated)), describe, reasons=machines.without_index("command"),
-        rests_on=machines.rests_on + (assumed,) * (not recorded(machines.execution, "smr.executed")),
+        rests_on=machines.rests_on + (assumed,) * (not is_recorded(machines.execution, "smr.executed")),
     )  # fmt: skip
 
 

@@ -50,11 +50,11 @@ class Faults(Timeline):
     @property
     def most_down(self) -> int | None:
         """How many were down at one time, at most; None where events of several processes have no order."""
-        if not len(self.moment):
+        if not len(self.time_rank):
             return None
         change = self.kind(Kind.CRASH).astype(np.int64) - self.kind(Kind.RESTART)
         at = np.flatnonzero(change)
-        return int(np.cumsum(change[at][np.argsort(self.moment[at])]).max(initial=0))
+        return int(np.cumsum(change[at][np.argsort(self.time_rank[at])]).max(initial=0))
 
 
 def _failed(execution: Execution) -> bool:

@@ -115,7 +115,7 @@ class Watches(Timeline):
             table.add(at, self.name(at), str(revision), self.keys[key], wrong=False)
         table.add(places[-1], facts["process"], str(facts["revision"]), f"missed {facts['key']}")
         revisions = np.union1d(near.revision, [facts["revision"]])
-        return table.moment("The keys that each client saw change, by revision", map(str, revisions))
+        return table.picture("The keys that each client saw change, by revision", map(str, revisions))
 
     def _reported(self, places: Sequence[int]) -> Mapping[str, Any] | None:
         table, events = Table(self, places), self.events
@@ -124,7 +124,7 @@ class Watches(Timeline):
         for k in np.unique(np.clip(told[:, None] + [-1, 0, 1], 0, len(own) - 1)):
             table.add(own.at[k], "revision", f"no. {k + 1}", own.revision[k])
             table.add(own.at[k], "key", f"no. {k + 1}", self.keys[own.key[k]], wrong=False)
-        return table.moment(f"What the watch of {self.name(places[-1])} reported, in order")
+        return table.picture(f"What the watch of {self.name(places[-1])} reported, in order")
 
 
 @rule(Watches, "watch.unique", "watch event", *NEEDS, method="events by watch, revision and key")

@@ -16,7 +16,7 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.words import both, listed
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, differing
+from tracekit.rules.facts import Facts, first_difference
 from tracekit.rules.rule import Finding, never, one, rule
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -83,7 +83,7 @@ class Zab(Timeline):
         if "previous" in facts:
             for at, zxid, when in zip(places, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
                 table.add(at, self.name(at), when, zxid)
-            return table.moment("Neighbours in the log")
+            return table.picture("Neighbours in the log")
         disputed = facts.get("extra", facts.get("zxid"))
         for at, zxid, digest in zip(shown.at, map(hex, shown.zxid), shown.digest, strict=True):
             text = self.text(at).partition(": ")[2] or "logged"
@@ -92,7 +92,7 @@ class Zab(Timeline):
             table.add(at, self.name(at), zxid, text, wrong=zxid == disputed)
         if "lacks" in facts:
             table.add(places[-1], facts["lacks"], facts["extra"], "skipped")
-        return table.moment("What each server's log has at these zxids", map(hex, shown.zxid))
+        return table.picture("What each server's log has at these zxids", map(hex, shown.zxid))
 
 
 @rule(
@@ -131,7 +131,7 @@ def same_transaction(zab: Zab) -> Finding:
     copies = groups.where(np.diff(groups.bounds) > 1).facts
 
     def describe(alike: Transactions) -> Violation:
-        pair = differing(alike, "digest")[1]
+        pair = first_difference(alike, "digest")[1]
         names, zxid = [zab.name(at) for at in pair.at], hex(pair.zxid[0])
         return zab.violation(
             "same-zxid-different-transaction",
@@ -176,7 +176,7 @@ def same_history(zab: Zab) -> Finding:
     unsure = disputed[isin(disputed.at, links.at[~sure])].first("zxid")
 
     def describe(alike: Links) -> Violation:
-        pair = differing(alike, "previous")[1].by("previous")
+        pair = first_difference(alike, "previous")[1].by("previous")
         (lacks, has), (earlier, extra), zxid = map(zab.name, pair.at), map(hex, pair.previous), hex(pair.zxid[0])
         return zab.violation(
             "histories-diverge",

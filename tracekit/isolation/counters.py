@@ -51,7 +51,7 @@ class Counters:
     def _preloaded(self, txns: Transactions) -> Bool:
         """Reads of counters that nobody had set, and whose first read no increments from 0 explain."""
         first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
-        read, change = first.joined(self.changes, "key")
+        read, change = first.join(self.changes, "key")
         changes, reader = self.changes[change], first.txn[read]
         begun = (txns.start[changes.txn] <= txns.committed_by[reader]) & (changes.txn != reader)
         low, high, sets = (

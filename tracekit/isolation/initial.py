@@ -78,7 +78,7 @@ def _first_written(txns: Transactions, reads: Steps, writes: Steps) -> Int64:
     if txns.began_anyhow:  # a guess does no harm: without invocations, the order of the answers will do
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
         looked = reads.by("at").first("txn", "key")
-        write, read = writes.joined(looked, "txn", "key", "value")
+        write, read = writes.join(looked, "txn", "key", "value")
         restored = write[looked.at[read] <= writes.at[write]]
         writes = writes[np.delete(np.arange(len(writes)), restored)]  # who wrote what it had read did not bring it in
     writes = writes[order_by(began[writes.txn])]

@@ -24,7 +24,7 @@ from tracekit.isolation.relations import (
     turns,
 )
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.rules.facts import spans
+from tracekit.rules.facts import expand_ranges
 from tracekit.trace.columns import numbers_of
 
 _MEMBER = r'(-?\d+|"[^",\\]*")'
@@ -133,7 +133,7 @@ class Lists:
     def earlier_elements(self, reads: Reads) -> Edges:
         """Who reads a list has also seen those who appended its earlier elements. O(elements read)."""
         place = lookup(self.order.at, reads.source)[0]
-        read, element = spans(np.searchsorted(self.order.key, reads.key), place)
+        read, element = expand_ranges(np.searchsorted(self.order.key, reads.key), place)
         return edges(Kind.WR, self.order.txn[element], reads.txn[read], self.order.at[element], reads.at[read])
 
 

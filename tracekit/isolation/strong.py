@@ -18,7 +18,7 @@ from tracekit.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.isolation.replay import objections
 from tracekit.isolation.solver import Solver
 from tracekit.isolation.versions import Versions
-from tracekit.rules.facts import spans
+from tracekit.rules.facts import expand_ranges
 
 SUCCESSORS = 4
 """Of the writes that are known to follow a version, so many get edges from its readers at once; others on demand."""
@@ -52,7 +52,7 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     version = writes.key[write] * (len(txns) + 1) + np.append(before, np.full(len(first), txns.initial))
     by_version, read = order_by(version), reads.key * (len(txns) + 1) + reads.writer
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
-    read, later = spans(low, np.minimum(high, low + SUCCESSORS))
+    read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]
     found = edges(Kind.RW, reads.txn[read], writes.txn[write[later]], reads.at[read], at[later], reads.source[read])
     return found[found.tail != found.head]

@@ -20,7 +20,7 @@ from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.canonical import canonical, json_text
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import Trace
@@ -122,7 +122,7 @@ class Transactions:
         self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
         offsets, items, present = _recorded(trace)
         listed = self._choose_rows(np.where(present, np.diff(offsets), -1))
-        txn, members = spans(offsets[self.row], offsets[self.row + 1])
+        txn, members = expand_ranges(offsets[self.row], offsets[self.row + 1])
         self._read_steps(items, txn, members, np.flatnonzero(~listed))
         self._note_unreadable(listed)
         declared = choice.initial if choice else None

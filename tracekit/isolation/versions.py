@@ -19,7 +19,7 @@ from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, be
 from tracekit.isolation.rewriting import rewritten, without_unknown
 from tracekit.isolation.scans import Scans, rows_found
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
-from tracekit.rules.facts import spans
+from tracekit.rules.facts import expand_ranges
 
 UNWRITTEN = ("thin-air-read", "garbage-read")
 """Anomalies that say: nobody wrote this."""
@@ -179,5 +179,5 @@ def _in_turn(writes: Steps, group: Int64, start: Int64, end: Int64) -> Edges:
     by_end = order_by(end)
     high = np.searchsorted(end[by_end], start)
     latest = np.append(0, np.maximum.accumulate(start[by_end]))[high]
-    later, earlier = spans(np.searchsorted(end[by_end], np.maximum(latest, base)), high)
+    later, earlier = expand_ranges(np.searchsorted(end[by_end], np.maximum(latest, base)), high)
     return between(Kind.WW, writes[by_end[earlier]], writes[later])

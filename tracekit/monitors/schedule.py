@@ -23,7 +23,7 @@ Cut = tuple[int, ...]
 def recorded_windows(execution: Execution, events: Sequence[Event]) -> tuple[dict[Event, Window], str]:
     """Each event's window by the best clock of the recording, and what that assumes."""
     timeline = execution.derive(Timeline)
-    at = timeline.places[np.array([rows_of(event) for event in events], np.int64)]
+    at = timeline.positions[np.array([rows_of(event) for event in events], np.int64)]
     time = RealTime(timeline, at.ravel(), in_file_order=all(map(is_operation, events)))
     found = time.moments(at)
     if found is None:

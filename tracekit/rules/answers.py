@@ -1,8 +1,8 @@
-"""Answers about many cases at once: arrays of NO, MAYBE and YES, since a recording does not tell everything.
+"""Three-valued answers for many cases at once: arrays of NO, MAYBE and YES.
 
-This is Kleene's three-valued logic, in the order NO < MAYBE < YES: *and* is the minimum, *or* the maximum, and a
-majority answers as its median voter does. So a rule is written once, and is unknown exactly where what is missing could
-decide it.
+This is Kleene's logic with the order NO < MAYBE < YES. *And* is the minimum, *or* is the maximum, and a majority
+answers like its median voter. A rule is therefore written once, and it is undecided exactly where something that the
+recording lacks could decide it.
 """
 
 from __future__ import annotations
@@ -20,29 +20,29 @@ NO, MAYBE, YES = np.int8(0), np.int8(1), np.int8(2)
 
 
 def answer(true: Any, known: Any = True) -> Answers:
-    """YES or NO where it is known, else MAYBE."""
+    """YES or NO where `known` is true, and MAYBE elsewhere."""
     return np.where(known, np.where(true, YES, NO), MAYBE)
 
 
 def equal(first: Int64, second: Int64) -> Answers:
-    """Whether codes or numbers are equal; negative ones are not known."""
+    """Whether codes or numbers are equal. A negative one is unknown and gives MAYBE."""
     return answer(first == second, (first >= 0) & (second >= 0))
 
 
 def unless(doubt: Any, answers: Answers) -> Answers:
-    """What was not seen may have happened where there is a doubt: NO becomes MAYBE there."""
+    """Turns NO into MAYBE where `doubt` is true, because what was not recorded may still have happened."""
     return np.where(doubt, np.maximum(answers, MAYBE), answers)
 
 
 def quorum(votes: Answers, needed: int) -> Answers:
-    """Whether at least `needed` voters say yes; votes: shape (cases, voters). The needed-th highest vote decides."""
+    """Whether at least `needed` voters say yes. `votes` has shape (cases, voters)."""
     if needed > votes.shape[1]:
         return np.full(len(votes), NO)
     return np.sort(votes, axis=1)[:, votes.shape[1] - needed] if needed > 0 else np.full(len(votes), YES)
 
 
 def majority(votes: Answers, unnamed: int = 0) -> Answers:
-    """Whether more than half of the voters say yes. unnamed: how many more there are, of whom nothing is known."""
+    """Whether more than half of the voters say yes. `unnamed` counts further voters of whom nothing is known."""
     if unnamed:
         votes = np.hstack([votes, np.full((len(votes), unnamed), MAYBE)])
     return quorum(votes, votes.shape[1] // 2 + 1) if votes.shape[1] else np.full(len(votes), MAYBE)

@@ -16,19 +16,19 @@ CheckFunction = Callable[[Execution, Options], CheckResult]
 
 @dataclass(frozen=True)
 class Check:
-    """A property that can be decided of an execution.
+    """A property that can be decided for an execution.
 
     Attributes
     ----------
     name: ``family.property``.
-    run: the function that decides it. What it means stands in ``tracekit/pages/FAMILY.md``.
-    applies: whether any of the property's events occur; where not, the check is not-applicable and does not run.
-    columns: recorded columns without which the check cannot decide; where one is missing, it is unknown and says so.
-    measured: without claims or `--check`, the check is shown but does not decide.
-    declared: makes a measured check required, where the run declared the bound or guarantee that it judges.
-    search: NP-hard; it runs only where it is required, within the budget.
-    asked: for checks of something that the caller says (``--never EXPR``): whether he did; then they are required, and
-        else they do not run.
+    run: the function that decides it. ``tracekit/pages/FAMILY.md`` explains what it means.
+    applies: whether the run has any of the property's events. If not, the check is not applicable and does not run.
+    columns: the columns that the check cannot do without. If one is missing, the verdict is unknown and says so.
+    measured: the check is shown but does not affect the outcome, unless a claim or `--check` names it.
+    declared: whether the run declares the bound or guarantee that a measured check judges, which makes it required.
+    search: the check is NP-hard, so it runs only if it is required, and within the budget.
+    asked: for a check of something that the user supplies (``--never EXPR``), whether it was supplied. The check is
+        required if so, and does not run otherwise.
     """
 
     name: str
@@ -42,7 +42,7 @@ class Check:
 
     @property
     def family(self) -> str:
-        """``raft`` of ``raft.log-matching``."""
+        """The first part of the name: ``raft`` for ``raft.log-matching``."""
         return self.name.partition(".")[0]
 
     @property
@@ -57,7 +57,7 @@ class Check:
 
     @property
     def reference(self) -> str:
-        """The paper that the check follows, shortened for a line of output: the first sentence of that part."""
+        """The paper that the check follows: the first sentence of its page's Reference, which fits on a line."""
         text = " ".join(self.page.get("Reference", "").split())
         return re.split(r"(?<!et al)\. ", text)[0].rstrip(".")
 

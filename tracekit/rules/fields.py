@@ -1,15 +1,16 @@
-"""What a recording has and what it lacks, whatever the protocol: fields, rows, ends."""
+"""Which of a domain's fields a recording has. For missing events, see `tracekit.rules.gaps`."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
+from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.trace.assemble import describe, fits
 from tracekit.vocabulary import domain_fields
 
 ORDER_FIELDS = frozenset({"message", "peer", "index"})
-"""Fields beside a protocol's own that its checks are built from."""
+"""Fields that every protocol's checks depend on, in addition to its own."""
 
 
 def domain_occurs(execution: Execution, domain: str) -> bool:
@@ -18,31 +19,32 @@ def domain_occurs(execution: Execution, domain: str) -> bool:
     return any(name.startswith(prefix) for name in (*trace.names, *trace.columns))
 
 
-def recorded(execution: Execution, name: str) -> bool:
+def is_recorded(execution: Execution, name: str) -> bool:
     """Whether any row has a value in a domain's column, of the type that the vocabulary gives it."""
     column = execution.trace.columns.get(name)
     return column is not None and bool(column.present.any()) and fits(column, domain_fields()[name].type)
 
 
-def not_recorded(execution: Execution, *names: str) -> tuple[str, ...]:
-    """One reason for each field that no event has, or that has another type than the vocabulary gives it."""
-    return tuple(_why_not(execution, name) for name in names if not recorded(execution, name))
+def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
+    """One reason for each of these fields that no event has, or whose type differs from the vocabulary's."""
+    absent = [name for name in names if not is_recorded(execution, name)]
+    return tuple(Statement(Why.FIELD_MISSING, _why_missing(execution, name)) for name in absent)
 
 
-def _why_not(execution: Execution, name: str) -> str:
+def _why_missing(execution: Execution, name: str) -> str:
     columns = execution.trace.columns
     column = columns.get(name)
     if column is not None and column.present.any():
         return f"{name} is not recorded as {domain_fields()[name].type}, but as {describe(column)}"
-    return f"{name} is not recorded{_spelled(name, columns)}"
+    return f"{name} is not recorded{_spelling_hint(name, columns)}"
 
 
-def _spelled(name: str, columns: Iterable[str]) -> str:
-    """`` (raft.lastIndex is)`` where a field differs in capitals and underscores only."""
-    plain = _plain(name)
-    near = [column for column in columns if column != name and _plain(column) == plain]
+def _spelling_hint(name: str, columns: Iterable[str]) -> str:
+    """A hint such as `` (raft.lastIndex is)`` if a column differs from the name only in case and separators."""
+    normalized = _normalize(name)
+    near = [column for column in columns if column != name and _normalize(column) == normalized]
     return f" ({near[0]} is)" if near else ""
 
 
-def _plain(name: str) -> str:
+def _normalize(name: str) -> str:
     return name.replace("_", "").replace("-", "").lower()

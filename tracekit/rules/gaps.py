@@ -41,7 +41,7 @@ MATCHING_FIELDS = ("message", "peer", "seq")
 """Fields that tie an event to its position and to the other end of its message."""
 
 
-def missing(sentence: str, **facts: Any) -> Statement:
+def _missing(sentence: str, **facts: Any) -> Statement:
     """The reason that events which are not recorded could decide a check."""
     return Statement(Why.EVENTS_MISSING, sentence, **facts)
 
@@ -100,7 +100,7 @@ class Gaps:
         if not len(rows):
             return None
         more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
-        return missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
+        return _missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
 
     @cached_property
     def missing_row_count(self) -> int | None:
@@ -116,7 +116,7 @@ class Gaps:
     @property
     def unmarked_file(self) -> Statement | None:
         """Says so if the file has no end marker."""
-        return None if self.marked_complete else missing("the file is not marked complete")
+        return None if self.marked_complete else _missing("the file is not marked complete")
 
     @cached_property
     def cut_file(self) -> Statement | None:
@@ -131,7 +131,7 @@ class Gaps:
         process, messages = self.trace.process, self.execution.messages
         contiguous = np.count_nonzero(np.diff(process)) + 1 == len(unique(process)) > 1
         if contiguous or bool((messages.send_of[messages.receives] > messages.receives).any()):
-            return missing("the file is not marked complete, and does not stand in the order in which things happened")
+            return _missing("the file is not marked complete, and does not stand in the order in which things happened")
         return None
 
     # Absent processes
@@ -149,7 +149,9 @@ class Gaps:
     def too_few_nodes(self) -> Statement | None:
         """Says so if fewer processes have events than the run declares."""
         declared = self.trace.run.n or 0
-        return missing(f"not all {declared} nodes are recorded") if len(unique(self.trace.process)) < declared else None
+        return (
+            _missing(f"not all {declared} nodes are recorded") if len(unique(self.trace.process)) < declared else None
+        )
 
     @property
     def lost_send(self) -> Statement | None:
@@ -163,7 +165,7 @@ class Gaps:
             return None
         rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
         rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
-        return missing(f"the send of what {trace.event(int(rows[0]))} received is not recorded") if len(rows) else None
+        return _missing(f"the send of what {trace.event(int(rows[0]))} received is not recorded") if len(rows) else None
 
 
 class DeclaredWhole:
@@ -216,16 +218,16 @@ class DeclaredWhole:
     def _log_gap(self, process: int) -> Statement | None:
         rows = self.execution.program_order.of_process(process) if process >= 0 else ()
         if not len(rows):
-            return missing("nothing is recorded of its process")
+            return _missing("nothing is recorded of its process")
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
             hint = "`coverage` in tracekit.run declares that it is"
-            return missing(f"the start or end of {name} may not be recorded ({hint})")
+            return _missing(f"the start or end of {name} may not be recorded ({hint})")
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):
-            return missing(f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)")
+            return _missing(f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)")
         if (self._own_clock[rows] > np.arange(len(rows)) + 1).any():
-            return missing(f"the vector clock of {name} counts events that are not recorded")
+            return _missing(f"the vector clock of {name} counts events that are not recorded")
         return None
 
     @cached_property
@@ -235,10 +237,10 @@ class DeclaredWhole:
     def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
         trace, names, who = self.trace, self.trace.get("name"), self.trace.processes[process]
         if names is None or name < 0:
-            return missing(f"{who} may leave out some sort of messages (they have no `name`)")
+            return _missing(f"{who} may leave out some sort of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
             return None
-        return missing(f"{who} records no {kind.label} of {names.text(name)}")
+        return _missing(f"{who} records no {kind.label} of {names.text(name)}")
 
 
 class Events(Protocol):
@@ -355,7 +357,7 @@ def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement
     """
     gaps, unordered = execution.derive(Gaps), execution.happens_before.unordered
     if gaps.partial:
-        return missing(f"the start or end of {min(gaps.partial)} is not recorded")
+        return _missing(f"the start or end of {min(gaps.partial)} is not recorded")
     if too_few := gaps.too_few_nodes:
         return too_few
     if len(unordered):
@@ -370,7 +372,7 @@ def gap_or_open_end(execution: Execution) -> Statement | None:
     if skipped := execution.trace.set_aside.count:
         return Statement(Why.INPUT_SKIPPED, f"{skipped:,} rows or fields were set aside")
     if gaps.marked_complete and gaps.partial:
-        return missing(f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded")
+        return _missing(f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded")
     return gaps.unmarked_file or gaps.in_seq()
 
 
@@ -387,7 +389,7 @@ def earlier_receipts(execution: Execution) -> Statement | None:
     if len(nameless):
         return Statement(Why.FIELD_MISSING, f"{count(len(nameless), 'receive')} without a message id")
     if gaps.late_starts:
-        return missing(f"the start of {', '.join(sorted(gaps.late_starts)[:3])} is not recorded")
+        return _missing(f"the start of {', '.join(sorted(gaps.late_starts)[:3])} is not recorded")
     return gaps.in_seq()
 
 

@@ -1,4 +1,4 @@
-"""A trace as its file has it: for checks of every event of long recordings, which gather nothing into program order."""
+"""A view of a trace in file order, for checks that scan every event of a long recording and need no sorting."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from tracekit.results import Violation
 from tracekit.rules import witness
 
 Codes = NDArray[np.int32]
-"""Processes, as places in `Trace.processes`."""
+"""Process codes, which are indices into `Trace.processes`."""
 
 
-class Rows:
-    """What a family reads of a trace where the place of an event is its row; else see `Timeline`."""
+class RowView:
+    """A family's view of a trace in which an event's position is its row. For program order, use `Timeline`."""
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace, self.messages = execution, execution.trace, execution.messages
 
     @cached_property
     def peer(self) -> Codes:
-        """With whom a message was exchanged, as a process; -1 not recorded, -2 a process that is not in the trace."""
+        """The process at the other end of each message; -1 if not recorded, -2 if it is not in the trace."""
         column = self.trace.get("peer")
-        nobody = np.broadcast_to(np.int32(-1), len(self.trace))  # takes no memory
-        return nobody if column is None else self.trace.process_codes(column)
+        unknown = np.broadcast_to(np.int32(-1), len(self.trace))  # A view that takes no memory.
+        return unknown if column is None else self.trace.process_codes(column)
 
     def event(self, at: int) -> str:
         """The event's public name: ``n1:40``."""
@@ -39,14 +39,14 @@ class Rows:
         return self.trace.processes[int(self.trace.process[at])]
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Reasons why values of some fields mean nothing."""
+        """Why the values of these fields cannot be used. A family overrides this."""
         return ()
 
     def text(self, row: int) -> str:
-        """What an event did, in a few words, with what matters to the family."""
+        """What an event did, in a few words. A family may add what matters to it."""
         return self.execution.text(row)
 
     def violation(self, anomaly: str, summary: str, events: Iterable[int], facts: Mapping[str, Any]) -> Violation:
-        """A violation by its events; the rule was broken at the last one."""
+        """Builds a violation from the rows of its events. The rule was broken at the last one."""
         shown = [(row, self.text(row)) for row in events if row >= 0]
         return witness.violation(self.execution, anomaly, summary, shown, facts=facts)

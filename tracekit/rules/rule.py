@@ -1,8 +1,7 @@
-"""Rules of protocols as checks: a rule says which of its cases break it, and describes one; the rest is done here.
+"""Turns a rule into a check. The rule only says which cases break it and how to describe one.
 
-A rule is a function from what its family reads of a trace (a `Timeline`) to a `Finding`. What all rules have in common
-is in this file alone: fields that are missing, rows that were set aside, events that were not recorded, cases left
-undecided, how many violations are described.
+A rule is a function from its family's view of a trace (usually a `Timeline`) to a `Finding`. This file handles what all
+rules share: missing fields, skipped rows, gaps in `seq`, undecided cases, and how many violations to describe.
 """
 
 from __future__ import annotations
@@ -22,43 +21,46 @@ from tracekit.results import CheckResult, Violation
 from tracekit.rules.answers import MAYBE, NO, Answers, unless
 from tracekit.rules.check import check
 from tracekit.rules.facts import Facts
-from tracekit.rules.fields import ORDER_FIELDS, domain_occurs, not_recorded
+from tracekit.rules.fields import ORDER_FIELDS, domain_occurs, missing_fields
 from tracekit.rules.gaps import Gaps
 
-SHOWN = 20
-"""How many members of a list a finding names."""
+MAX_NAMED = 20
+"""The most members of a list that a finding names."""
 
 
-class Reading(Protocol):
-    """What a family of checks reads of a trace, mostly a `Timeline`; made once for all its rules."""
+class View(Protocol):
+    """What a family of checks reads from a trace, usually a `Timeline`. It is built once for all the family's rules."""
 
     execution: Execution
 
     def event(self, at: int) -> str:
-        """The public name of the event at a place."""
+        """The public name of the event at a position."""
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Reasons why values of some fields mean nothing."""
+        """Why the values of these fields cannot be used."""
 
 
-ReadingT = TypeVar("ReadingT", bound=Reading)
+ViewT = TypeVar("ViewT", bound=View)
 FactsT = TypeVar("FactsT", bound=Facts)
 
 
 @immutable_value
 class Finding:
-    """What a rule says of a run.
+    """What a rule found in a run.
 
     Attributes
     ----------
     examined: how many cases were decided.
-    broken: the cases that break the rule, root causes first; describe: puts one into words.
-    certain: those of them that no missing event could explain, since recorded values alone contradict each other.
-    undecided: the places of cases that the recording does not decide; why: what is missing there.
-    reasons: why the whole is in doubt.
-    doubt: what else is not recorded, and may explain all violations but the certain ones.
+    broken: the cases that break the rule, root causes first.
+    describe: turns one broken case into a violation.
+    certain: the broken cases that no missing event could explain, because recorded values contradict each other.
+    undecided: the positions of the cases that the recording does not decide.
+    why: what is missing at the undecided cases.
+    reasons: why the check as a whole cannot hold.
+    doubt: something else that is missing and may explain every violation except the certain ones.
+    unit: what one case is called, if that differs from the rule's usual unit.
+    by_unit: how many cases of each sort were examined, if there are several sorts.
     rests_on, method, facts, remark, certificate, broken_assumptions, suspected: see `CheckResult`.
-    unit: what the cases are, where that is not the rule's usual one; by_unit: how many were examined of several sorts.
     """
 
     examined: int
@@ -90,14 +92,14 @@ def every(
     examined: int | None = None,
     **more: Any,
 ) -> Finding:
-    """Every case has to answer YES.
+    """The rule that every case answers YES.
 
     Parameters
     ----------
-    describe: gets the row number of a case.
-    why: what is missing at those that answer MAYBE.
+    describe: builds the violation from the row number of a case.
+    why: what is missing at the cases that answer MAYBE.
     certain: which cases no missing event could explain.
-    examined: how many cases there were, where these are only some of them.
+    examined: the total number of cases, if `cases` holds only some of them.
     more: see `Finding`.
     """
     broken = np.flatnonzero(answers == NO)
@@ -113,8 +115,10 @@ def every(
 def never(
     cases: Facts, describe: Callable[[int], Violation], explained: Bool | bool = False, why: str = "", **more: Any
 ) -> Finding:
-    """No such case may be there. explained: which may be none, for something that is not recorded, and why; more: see
-    `every`."""
+    """The rule that none of these cases may occur.
+
+    `explained` marks the cases that something unrecorded may explain, and `why` says what. For `more`, see `every`.
+    """
     return every(cases, unless(explained, np.full(len(cases), NO)), describe, why, **more)
 
 
@@ -127,14 +131,15 @@ def one(
     examined: int | None = None,
     **more: Any,
 ) -> Finding:
-    """Facts that agree in some columns agree in others: a term has one leader.
+    """The rule that facts which agree in some columns also agree in others, as in "a term has one leader".
 
     Parameters
     ----------
-    values: the columns in which they must agree; per: those that say which facts belong together.
-    describe: gets the facts of one group.
-    certain: which facts stand in full at their events, so that two that differ need no other event.
-    examined: how many cases that were; None: as many as there are groups.
+    values: the columns in which the facts of a group must agree.
+    per: the columns that define the groups.
+    describe: builds the violation from the facts of one group.
+    certain: which facts are fully stated by their own event, so that two of them can conflict on their own.
+    examined: how many cases there were. The default is the number of groups.
     more: see `Finding`.
     """
     groups = of.per(*per)
@@ -149,21 +154,21 @@ def one(
     return Finding(len(groups) if examined is None else examined, broken, describe, proven, **more)
 
 
-def together(reading: Reading, unit: str, *findings: Finding, **more: Any) -> Finding:
-    """Several rules of one check, in their order. unit: one case of any of them; more: see `Finding`."""
-    undecided = [reason for found in findings for reason in _undecided(reading, found, unit)]
+def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
+    """Combines several findings into one, in order. `unit` names a case of any of them; for `more`, see `Finding`."""
+    undecided = [reason for finding in findings for reason in _describe_undecided(view, finding, unit)]
     return Finding(
-        more.pop("examined", sum(found.examined for found in findings)),
-        [(found, case) for found in findings for case in found.broken],
+        more.pop("examined", sum(finding.examined for finding in findings)),
+        [(finding, case) for finding in findings for case in finding.broken],
         lambda pair: pair[0].describe(pair[1]),
-        lambda: [(found, case) for found in findings for case in found.certain()],
-        reasons=(*more.pop("reasons", ()), *(reason for found in findings for reason in found.reasons), *undecided),
+        lambda: [(finding, case) for finding in findings for case in finding.certain()],
+        reasons=(*more.pop("reasons", ()), *(reason for finding in findings for reason in finding.reasons), *undecided),
         **more,
     )
 
 
 def rule(
-    reading: Callable[[Execution], ReadingT],
+    view: Callable[[Execution], ViewT],
     name: str,
     unit: str,
     *needs: str,
@@ -176,36 +181,36 @@ def rule(
     declared: Callable[[Execution], bool] | None = None,
     decides: Callable[[Execution], bool] = lambda execution: False,
     columns: tuple[str, ...] = (),
-) -> Callable[[Callable[[ReadingT], Finding]], Callable[[Execution, Options], CheckResult]]:
-    """Registers a rule as a check; what it means stands in ``tracekit/pages/FAMILY.md``.
+) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
+    """Registers a rule as a check. ``tracekit/pages/FAMILY.md`` explains what it means.
 
     Parameters
     ----------
-    reading: what the family reads of a trace; made once for all its rules.
-    unit: what one case is: ``election``.
-    needs: fields without which there are no cases, or undecided ones.
-    applies: whether any of the rule's events occur; None: whether any of the domain do.
-    domain: prefix of its events and fields, where that is not the family's name.
-    fields: those that it reads, where they are not the domain's.
-    allows_for_missing: whether the rule itself allows for what is not recorded: then all that it finds broken is.
-    measured, columns: see `tracekit.registry.Check`.
-    declared: whether the run declares the bound or guarantee that a measured check judges; else it only measures.
-    decides: whether a measured check decides all the same, where nothing has to be declared.
+    view: builds the family's view of a trace, once for all its rules.
+    unit: what one case is called, such as ``election``.
+    needs: the fields without which there are no cases, or only undecided ones.
+    applies: whether the run has any of the rule's events. By default, any event or field of the domain counts.
+    domain: the prefix of the rule's events and fields, if it differs from the family's name.
+    fields: the fields that the rule reads, if they are not the domain's.
+    allows_for_missing: the rule accounts for missing events itself, so every broken case is a violation.
+    measured, columns: see `Check`.
+    declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
+    decides: whether a measured check that needs no declaration is required in this run.
     """
     prefix = domain or name.partition(".")[0]
 
     def matters(field: str) -> bool:
         return field in fields if fields else field.startswith(f"{prefix}.") or field in ORDER_FIELDS
 
-    def register(function: Callable[[ReadingT], Finding]) -> Callable[[Execution, Options], CheckResult]:
+    def register(function: Callable[[ViewT], Finding]) -> Callable[[Execution, Options], CheckResult]:
         @wraps(function)
         def judge(execution: Execution, options: Options) -> CheckResult:
-            read = execution.derive(reading)
-            found = function(read)
+            family = execution.derive(view)
+            finding = function(family)
             if declared is not None and not declared(execution):
-                return CheckResult(applicable=False, facts=found.facts, remark=found.remark)
-            explained = _explained(execution, found, matters, prefix, allows_for_missing)
-            return _result(read, found, explained, found.unit or unit, needs, method)
+                return CheckResult(applicable=False, facts=finding.facts, remark=finding.remark)
+            explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
+            return _result(family, finding, explained, finding.unit or unit, needs, method)
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
         return check(name, applies=occurs, columns=columns, measured=measured, declared=declared or decides)(judge)
@@ -213,52 +218,52 @@ def rule(
     return register
 
 
-def _explained(
-    execution: Execution, found: Finding, matters: Callable[[str], bool], domain: str, allows_for_missing: bool
+def _allow_for_gaps(
+    execution: Execution, finding: Finding, matters: Callable[[str], bool], domain: str, allows_for_missing: bool
 ) -> Finding:
-    """Without the violations that events may explain which were set aside or not recorded."""
+    """Downgrades the violations that skipped or unrecorded events may explain."""
     gaps = execution.derive(Gaps)
-    spoiled = gaps.skipped(matters)
-    if not len(found.broken):
-        doubts = (f"{spoiled}: they may belong to {domain}" if spoiled else "", found.doubt)
-        return replace(found, reasons=(*found.reasons, *filter(None, doubts)))
-    missing = "" if allows_for_missing else spoiled or found.doubt or gaps.in_seq()
-    if not missing or found.describe is None:
-        return found
-    certain = found.certain()
+    skipped = gaps.skipped(matters)
+    if not len(finding.broken):
+        doubts = (f"{skipped}: they may belong to {domain}" if skipped else "", finding.doubt)
+        return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
+    missing = "" if allows_for_missing else skipped or finding.doubt or gaps.in_seq()
+    if not missing or finding.describe is None:
+        return finding
+    certain = finding.certain()
     if len(certain):
-        return replace(found, broken=certain)
-    suspected = found.describe(found.broken[0])
+        return replace(finding, broken=certain)
+    suspected = finding.describe(finding.broken[0])
     why = f"{suspected.summary} But {missing}, which may explain it."
-    return replace(found, broken=(), reasons=(*found.reasons, why), suspected=(suspected,))
+    return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
 
 
 def _result(
-    read: Reading, found: Finding, explained: Finding, unit: str, needs: Sequence[str], method: str
+    view: View, finding: Finding, explained: Finding, unit: str, needs: Sequence[str], method: str
 ) -> CheckResult:
-    reasons = (*explained.reasons, *read.unreadable(*needs))
-    decided = (found.examined or len(found.broken)) and not len(found.undecided)
+    reasons = (*explained.reasons, *view.unreadable(*needs))
+    decided = (finding.examined or len(finding.broken)) and not len(finding.undecided)
     if not decided and not reasons:
-        reasons = not_recorded(read.execution, *needs) or _undecided(read, found, unit)
-    listed = explained.broken[: read.execution.options.listed]
+        reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
+    listed = explained.broken[: view.execution.options.listed]
     return CheckResult(
-        examined=found.by_unit or ({plural(unit): found.examined} if found.examined or reasons else {}),
-        violations=tuple(found.describe(case) for case in listed) if found.describe else (),
+        examined=finding.by_unit or ({plural(unit): finding.examined} if finding.examined or reasons else {}),
+        violations=tuple(finding.describe(case) for case in listed) if finding.describe else (),
         violations_total=len(explained.broken),
         reasons=reasons,
         suspected=explained.suspected,
         applicable=False,
-        method=found.method or method,
-        facts=found.facts,
-        remark=found.remark,
-        certificate=found.certificate,
-        rests_on=found.rests_on,
-        broken_assumptions=found.broken_assumptions,
+        method=finding.method or method,
+        facts=finding.facts,
+        remark=finding.remark,
+        certificate=finding.certificate,
+        rests_on=finding.rests_on,
+        broken_assumptions=finding.broken_assumptions,
     )
 
 
-def _undecided(read: Reading, found: Finding, unit: str) -> tuple[str, ...]:
-    if not len(found.undecided):
+def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[str, ...]:
+    if not len(finding.undecided):
         return ()
-    cases = f"{len(found.undecided)} of {count(found.examined + len(found.undecided), unit)}"
-    return (f"{cases} cannot be judged, as at {read.event(int(found.undecided[0]))}: {found.why}",)
+    cases = f"{len(finding.undecided)} of {count(finding.examined + len(finding.undecided), unit)}"
+    return (f"{cases} cannot be judged, as at {view.event(int(finding.undecided[0]))}: {finding.why}",)

@@ -1,4 +1,4 @@
-"""The picture of a violation as a table: what each process said, heard or did."""
+"""Pictures a violation as a table of what each process sent, received or did."""
 
 from __future__ import annotations
 
@@ -9,29 +9,28 @@ import numpy as np
 
 from tracekit.rules.timeline import Timeline
 
-MOST = 12
-"""Rows and columns."""
-LONGEST = 40
+MAX_SIZE = 12
+"""The most rows, and the most columns, that a table shows."""
+MAX_TEXT = 40
+"""Longer texts are cut to this many characters."""
 
 
 class Table:
-    """Cells are filled one by one; of several texts in a cell each is shown once.
+    """A table that is filled cell by cell. A cell shows each of its distinct texts once.
 
     Parameters
     ----------
-    places: those of the violation's events: cells that tell of one of them are marked.
+    positions: the violation's events. Cells that describe one of them are marked.
     """
 
-    def __init__(self, timeline: Timeline, places: Sequence[int]) -> None:
-        self.timeline, self.places = timeline, set(places)
+    def __init__(self, timeline: Timeline, positions: Sequence[int]) -> None:
+        self.timeline, self.positions = timeline, set(positions)
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}
 
-    def add(
-        self, at: int | np.integer[Any], row: str, column: str, text: object, wrong: bool = True
-    ) -> None:  # fmt: skip
-        """What the event at a place tells. wrong: false if the cell is not to be marked whatever its event is."""
-        short = str(text) if len(str(text)) <= LONGEST else f"{str(text)[:LONGEST]}..."
-        wrong = bool(wrong) and int(at) in self.places
+    def add(self, at: int | np.integer[Any], row: str, column: str, text: object, wrong: bool = True) -> None:
+        """Adds what the event `at` says to a cell. With ``wrong=False`` the event does not mark the cell."""
+        short = str(text) if len(str(text)) <= MAX_TEXT else f"{str(text)[:MAX_TEXT]}..."
+        wrong = bool(wrong) and int(at) in self.positions
         cell = self.rows.setdefault(row, {}).setdefault(
             column, {"text": short, "event": self.timeline.event(at), "wrong": wrong}
         )
@@ -40,16 +39,17 @@ class Table:
         if wrong and not cell["wrong"]:
             cell |= {"event": self.timeline.event(at), "wrong": True}
 
-    def moment(self, title: str, columns: Iterable[str] = ()) -> Mapping[str, Any] | None:
-        """The picture (`Violation.moment`); None where no cell is filled. Marked rows and columns are never left out.
+    def picture(self, title: str, columns: Iterable[str] = ()) -> Mapping[str, Any] | None:
+        """The table as plain JSON for `Violation.moment`, or None if it is empty.
 
-        columns: those that come first; others follow as they were filled.
+        `columns` come first, and the others follow in the order in which they were filled. Marked rows and columns are
+        always kept.
         """
         used = dict.fromkeys(column for cells in self.rows.values() for column in cells)
         kept = [column for column in dict.fromkeys((*columns, *used)) if column in used]
         marked = {column for cells in self.rows.values() for column, cell in cells.items() if cell["wrong"]}
-        kept = _some(kept, marked)
-        rows = _some(
+        kept = _limit(kept, marked)
+        rows = _limit(
             list(self.rows), {name for name, cells in self.rows.items() if any(c["wrong"] for c in cells.values())}
         )
         if not kept:
@@ -57,8 +57,8 @@ class Table:
         return {"picture": "table", "title": title, "columns": kept, "rows": {name: self.rows[name] for name in rows}}
 
 
-def _some(names: list[str], marked: set[str]) -> list[str]:
-    """The first ones, and those that are marked."""
-    room = MOST - len(marked)
+def _limit(names: list[str], marked: set[str]) -> list[str]:
+    """Keeps the marked names, and as many of the first others as fit."""
+    room = MAX_SIZE - len(marked)
     others = set([name for name in names if name not in marked][: max(room, 0)])
     return [name for name in names if name in marked or name in others]

@@ -1,6 +1,7 @@
-"""A trace as a timeline: process after process, each in its program order, with the state after every event.
+"""A trace as a timeline: one process after another, each in program order, with the state after every event.
 
-A position in it is a *place*. What an event does not record is as it was before at its process.
+An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A value that an event
+does not record is unchanged since the previous event of its process.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -26,17 +28,17 @@ from tracekit.trace.schema import Kind
 
 
 class Timeline:
-    """Columns and states by place. What a family of checks reads of a trace is a subclass.
+    """Columns and states by position. A family of checks subclasses this to add its own relations.
 
     Attributes
     ----------
-    rows, process: int64, shape (n,): the trace's row and the process at each place.
-    first: bool, shape (n,): whether the process begins there.
-    begin: int64, shape (n,): the place at which the process begins.
+    rows, process: int64, shape (n,): the trace's row and the process at each position.
+    first: bool, shape (n,): whether the event is its process's first.
+    begin: int64, shape (n,): the position of the first event of the same process.
     """
 
     names_from: Sequence[str] = ("peer",)
-    """Columns that may name processes of which no event is recorded."""
+    """Columns that may name processes which have no recorded event."""
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
@@ -46,67 +48,70 @@ class Timeline:
         self.first = self.begin == np.arange(len(self.rows))
 
     @property
-    def places(self) -> Int64:
-        """Shape (n,): the place of each of the trace's rows."""
-        places = np.empty(len(self.rows), np.int64)
-        places[self.rows] = np.arange(len(self.rows))
-        return places
+    def positions(self) -> Int64:
+        """Shape (n,): the position of each row of the trace."""
+        return inverse_permutation(self.rows)
 
-    # What events say
+    # Columns
 
     def numbers(self, column: str) -> Int64:
         """A column of integers; -1 where absent."""
-        found = self.trace.get(column)
-        if found is None or found.texts is not None:
+        data = self.trace.get(column)
+        if data is None or data.texts is not None:
             return np.full(len(self.rows), -1)
-        if found.valid is None:
-            return found.values.take(self.rows).astype(np.int64, copy=False)
-        numbers, at = np.full(len(self.rows), -1), np.flatnonzero(found.valid.take(self.rows))  # mostly few
-        numbers[at] = found.values.take(self.rows.take(at))
+        if data.valid is None:
+            return data.values.take(self.rows).astype(np.int64, copy=False)
+        numbers, at = np.full(len(self.rows), -1), np.flatnonzero(data.valid.take(self.rows))  # Usually few.
+        numbers[at] = data.values.take(self.rows.take(at))
         return numbers
 
     def texts(self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)) -> Int64:
-        """A column of texts as codes; -1 where absent. code: that of a text; None: any, equal for equal texts. at: the
-        places to read."""
-        found, rows = self.trace.get(column), self.rows[at]
-        if found is None or found.texts is None:
+        """A column of strings as codes; -1 where absent.
+
+        code: maps a string to its code. By default the codes are arbitrary, but equal for equal strings.
+        at: the positions to read.
+        """
+        data, rows = self.trace.get(column), self.rows[at]
+        if data is None or data.texts is None:
             return np.full(len(rows), -1)
-        codes = range(len(found.texts)) if code is None else map(code, found.texts.to_pylist())
-        coded: Int64 = np.array([*codes, -1], np.int64)[found.values[rows]]
+        codes = range(len(data.texts)) if code is None else map(code, data.texts.to_pylist())
+        coded: Int64 = np.array([*codes, -1], np.int64)[data.values[rows]]
         return coded
 
     def values(self, column: str, code: Callable[[str], int] | None = None) -> Int64:
-        """A column of texts or numbers as codes, equal for equal values; -1 where absent. code: that of a value's text,
-        where several columns share their codes."""
-        found = self.trace.get(column)
-        if found is None or found.texts is not None:
+        """A column of strings or numbers as codes, equal for equal values; -1 where absent.
+
+        code: maps a value, as a string, to its code. Pass it when several columns must share their codes.
+        """
+        data = self.trace.get(column)
+        if data is None or data.texts is not None:
             return self.texts(column, code)
-        distinct, codes = factorize(found.values)
+        distinct, codes = factorize(data.values)
         if code is not None:
             codes = np.array([code(str(value)) for value in distinct.tolist()], np.int64)[codes]
-        return np.where(found.present, codes, -1)[self.rows]
+        return np.where(data.present, codes, -1)[self.rows]
 
     def flags(self, column: str, absent: bool = False) -> Bool:
-        """A column of truth values."""
-        found = self.trace.get(column)
-        if found is None or found.values.dtype != np.bool_:
+        """A column of booleans."""
+        data = self.trace.get(column)
+        if data is None or data.values.dtype != np.bool_:
             return np.full(len(self.rows), absent)
-        flags: Bool = np.where(found.present, found.values, absent)[self.rows]
+        flags: Bool = np.where(data.present, data.values, absent)[self.rows]
         return flags
 
     def present(self, column: str) -> Bool:
-        """Where a column has a value."""
-        found = self.trace.columns.get(column)
-        return np.zeros(len(self.rows), np.bool_) if found is None else found.present[self.rows]
+        """Which events have a value in this column."""
+        data = self.trace.columns.get(column)
+        return np.zeros(len(self.rows), np.bool_) if data is None else data.present[self.rows]
 
     def named(self, *names: str) -> Bool:
-        """Events of one of the names."""
+        """Which events have one of these names."""
         column = self.trace.get("name")
         codes = [] if column is None or column.texts is None else map(column.code, names)
         return isin(self._name, [code for code in codes if code >= 0])
 
     def kind(self, *kinds: Kind) -> Bool:
-        """Events of one of the kinds."""
+        """Which events have one of these kinds."""
         return isin(self._kind, kinds)
 
     @cached_property
@@ -120,52 +125,51 @@ class Timeline:
 
     @cached_property
     def one_recorder(self) -> bool:
-        """Whether the column `index` is one total order of all events, which agrees with each process's own."""
-        found = self.trace.get("index")
-        if found is None or found.texts is not None or not bool(found.present.all()):
+        """Whether the column `index` is a total order of all events that agrees with each process's own order."""
+        data = self.trace.get("index")
+        if data is None or data.texts is not None or not bool(data.present.all()):
             return False
         index = self.numbers("index")
         rises = bool((self.first[1:] | (index[1:] > index[:-1])).all())
         return rises and len(unique(index)) == len(index)
 
     @cached_property
-    def moment(self) -> Int64:
-        """Each event's rank in time, where one recorder or the simulator's clock has seen all events; else empty."""
+    def time_rank(self) -> Int64:
+        """Each event's rank in real time, if one recorder or the simulator's clock saw them all; otherwise empty."""
         column = "index" if self.one_recorder else "true_time_ns"
-        found = self.trace.get(column)
-        if found is None or found.texts is not None or not bool(found.present.all()):
+        data = self.trace.get(column)
+        if data is None or data.texts is not None or not bool(data.present.all()):
             return np.empty(0, np.int64)
-        rank = np.empty(len(self.rows), np.int64)
-        rank[order_by(self.numbers(column), self.rows)] = np.arange(len(self.rows))
+        rank = inverse_permutation(order_by(self.numbers(column), self.rows))
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
-    # Processes, as places in `names`
+    # Processes. A process's code is its index in `names`.
 
     @cached_property
     def names(self) -> tuple[str, ...]:
-        """The trace's processes, then others that are only spoken of (`names_from`)."""
-        spoken_of = (name for column in self.names_from for name in self.distinct(column))
-        return tuple(dict.fromkeys((*self.trace.processes, *spoken_of)))
+        """The trace's processes, followed by those that are only mentioned (see `names_from`)."""
+        mentioned = (name for column in self.names_from for name in self.distinct(column))
+        return tuple(dict.fromkeys((*self.trace.processes, *mentioned)))
 
     @cached_property
     def codes(self) -> dict[str, int]:
-        """By name its place in `names`."""
+        """The code of each process, by name."""
         return {name: code for code, name in enumerate(self.names)}
 
     @cached_property
     def byzantine(self) -> tuple[str, ...]:
-        """Processes that are declared not to keep to the protocol, by the run or by events `fault.byzantine`."""
-        told = np.flatnonzero(self.named("fault.byzantine") & self.present("fault.process"))
-        return tuple(dict.fromkeys((*self.trace.run.byzantine, *(self.value("fault.process", at) for at in told))))
+        """Processes that the run or a `fault.byzantine` event declares Byzantine."""
+        marks = np.flatnonzero(self.named("fault.byzantine") & self.present("fault.process"))
+        return tuple(dict.fromkeys((*self.trace.run.byzantine, *(self.value("fault.process", at) for at in marks))))
 
     @cached_property
     def honest(self) -> Bool:
-        """Shape (names,): all others, of whom the rules speak."""
+        """Shape (names,): which processes are not Byzantine. Rules bind only these."""
         return np.array([name not in self.byzantine for name in self.names], np.bool_)
 
     @cached_property
     def peer(self) -> Int64:
-        """With whom a message was exchanged: as recorded, else as the message's other end shows; -1 not known."""
+        """The process at the other end of each message, as recorded or else as matched; -1 if unknown."""
         peer = self.texts("peer", lambda name: self.codes.get(name, -1))
         if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
             return peer
@@ -173,49 +177,52 @@ class Timeline:
         receives = np.flatnonzero(sends >= 0)
         sends = sends[receives]
         other[sends] = process[receives]
-        other[sends[other[sends] != process[receives]]] = -1  # received by several
+        other[sends[other[sends] != process[receives]]] = -1  # Several processes received it.
         other[receives] = process[sends]
         return np.where(peer < 0, other[self.rows], peer)
 
     def distinct(self, column: str) -> list[str]:
-        """The distinct texts of a column, or of the lists in it."""
+        """The distinct strings in a column, or in its lists."""
         lists = self.trace.lists(column)
-        found = self.trace.get(column) if lists is None else lists.items
-        if not isinstance(found, Column) or found.texts is None:
+        data = self.trace.get(column) if lists is None else lists.items
+        if not isinstance(data, Column) or data.texts is None:
             return []
-        return [text for text in found.texts.to_pylist() if text]
+        return [text for text in data.texts.to_pylist() if text]
 
     def listed(self, column: str) -> tuple[Int64, Int64]:
-        """A column of lists of names: every process that an event lists, and the place of that event."""
+        """Flattens a column of lists of names. Returns each listed process and the position of its event."""
         lists = self.trace.lists(column)
         if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None:
             return np.empty(0, np.int64), np.empty(0, np.int64)
         codes = np.array([*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64)
-        process, at = codes[lists.items.values], np.repeat(self.places, np.diff(lists.offsets))
+        process, at = codes[lists.items.values], np.repeat(self.positions, np.diff(lists.offsets))
         return process[process >= 0], at[process >= 0]
 
     def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
-        """Columns of lists of names, together: a code by place, -1 where the first column is absent; and for each code
-        the processes that they list. O(members): equal sets are found by sums of a number drawn for each name."""
+        """Codes the sets of processes in columns of lists of names. O(listed names).
+
+        Returns a code for each position (-1 where the first column is absent) and, for each code, the processes in each
+        column. Sets are compared by the sum of a pseudorandom number per name.
+        """
         lists = [self.trace.lists(column) for column in columns]
         codes = np.full(len(self.rows), -1)
         if lists[0] is None:
             return codes, []
         at = np.flatnonzero(lists[0].present[self.rows])
-        keys = np.stack([_set_numbers(column, self.rows[at]) for column in lists])
+        keys = np.stack([_set_hashes(column, self.rows[at]) for column in lists])
         _, example, code = np.unique(keys, axis=1, return_index=True, return_inverse=True)
         codes[at] = code.reshape(-1)
         named = [[column.at(int(row)) if column else () for column in lists] for row in self.rows[at[example]]]
         return codes, [tuple(self.group(names or ()) for names in one) for one in named]
 
     def group(self, names: Iterable[str | None]) -> tuple[int, ...]:
-        """Processes by their names, each once."""
+        """The distinct codes of these processes, sorted."""
         return tuple(sorted({self.codes[name] for name in names if name}))
 
-    # What was so after an event, and before
+    # State before and after each event
 
-    def carried(self, values: Int64, known: Bool) -> Int64:
-        """What was last known within the process; -1 before the first time."""
+    def carry_forward(self, values: Int64, known: Bool) -> Int64:
+        """The latest known value within each process; -1 until there is one."""
         if not known.any():
             return np.full(len(values), -1)
         if known.all():
@@ -224,21 +231,21 @@ class Timeline:
         return np.repeat(np.where(known[at], values[at], -1), np.diff(at, append=len(values)))
 
     def before(self, values: NDArray[Any]) -> NDArray[Any]:
-        """The state before each event; -1 at a process's first."""
+        """The value before each event; -1 at a process's first event."""
         earlier = np.empty(len(values), np.result_type(values, -1))
         earlier[1:] = values[:-1]
         earlier[self.first] = -1
         return earlier
 
-    def highest(self, values: Int64) -> Int64:
-        """The largest value of the process so far."""
-        out = np.empty_like(values)
-        for start, end in pairwise(np.append(np.flatnonzero(self.first), len(out)).tolist()):
-            out[start:end] = np.maximum.accumulate(values[start:end])
-        return out
+    def running_max(self, values: Int64) -> Int64:
+        """The largest value so far within each process."""
+        maxima = np.empty_like(values)
+        for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
+            maxima[start:end] = np.maximum.accumulate(values[start:end])
+        return maxima
 
     def since(self, values: Int64, at: int) -> int:
-        """The place from which on the process has the value that it has at one."""
+        """The position since which the process has had the value that it has at `at`."""
         other = np.flatnonzero(values[self.begin[at] : at] != values[at])
         return int(self.begin[at] + (other[-1] + 1 if len(other) else 0))
 
@@ -269,43 +276,48 @@ class Timeline:
         return np.array([name in names for name in self.names], np.bool_)
 
     def shows(self, events: Bool) -> Bool:
-        """Shape (names,): processes that have such an event. events: by place."""
+        """Shape (names,): which processes have one of these events, given as a mask by position."""
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
 
-    def partly_recorded(self, events: Bool, column: str) -> tuple[str, ...]:
-        """Why it is open which events belong together: some lack a value that others have."""
+    def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
+        """A reason if some of these events lack a column that others have, so that they cannot be grouped."""
         present = self.present(column)
-        vague = np.flatnonzero(events & ~present)
-        return (f"{column} is missing at {self.event(int(vague[0]))}",) if len(vague) and present.any() else ()
+        lacking = np.flatnonzero(events & ~present)
+        if not len(lacking) or not present.any():
+            return ()
+        return (Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),)
 
     def starts_with(self, *names: str) -> Bool:
-        """Shape (names,): processes whose first event of a domain is its start. A log that begins later may have
-        another start in it. names: ``raft.init``."""
+        """Shape (names,): processes whose first event of the domain is one of these, such as ``raft.init``.
+
+        A start event elsewhere in the log proves nothing, because a log that begins late may contain a later restart.
+        """
         domains = tuple(f"{name.partition('.')[0]}." for name in names)
         at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
         first = at[np.unique(self.process[at], return_index=True)[1]]
         return isin(np.arange(len(self.names)), self.process[first[self.named(*names)[first]]])
 
     @property
-    def unhealed(self) -> str:
-        """Why a fault may have lasted until the end; empty where all are known to be repaired."""
+    def unhealed(self) -> Statement | None:
+        """Why a fault may have lasted until the end; None if all are known to be repaired."""
         faults = np.flatnonzero(self.kind(Kind.FAULT))[-1:]
         if len(faults) and not self.named("fault.heal")[faults[0]]:
-            return f"the last fault, {self.event(faults[0])}, is not known to be repaired (no fault.heal after it)"
-        return ""
+            sentence = f"the last fault, {self.event(faults[0])}, is not known to be repaired (no fault.heal after it)"
+            return Statement(Why.NOT_SETTLED, sentence)
+        return None
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Reasons why values of some fields mean nothing, so that nothing follows from them."""
+        """Why the values of these fields cannot be used, so that the check cannot hold. A family overrides this."""
         return ()
 
-    # In words
+    # Descriptions
 
     def value(self, column: str, at: int | np.integer[Any]) -> Any:
-        """What a column has at a place."""
+        """The value of a column at a position."""
         return self.trace.columns[column].at(int(self.rows[at]))
 
     def name(self, at: int | np.integer[Any]) -> str:
-        """The name of the process at a place."""
+        """The name of the process at a position."""
         return self.names[int(self.process[at])]
 
     def event(self, at: int | np.integer[Any]) -> str:
@@ -317,7 +329,7 @@ class Timeline:
         return self.execution.text(int(self.rows[at]))
 
     def in_file_order(self, facts: FactsT) -> FactsT:
-        """Facts in the order of the trace's rows: mostly that in which things happened."""
+        """Sorts facts by the trace's rows, which is usually the order in which they happened."""
         return facts[order_by(self.rows[facts.at])]
 
     def violation(
@@ -329,30 +341,33 @@ class Timeline:
         damage: str = "",
         rivals: Iterable[int | np.integer[Any]] = (),
     ) -> Violation:
-        """A violation by the places of its events, each with its words; the rule was broken at the last one.
+        """Builds a violation from the position and description of each event. The rule was broken at the last one.
 
-        rivals: the places of those that contradict each other, if the rule does not say which of them is wrong.
+        rivals: the positions of events that contradict each other, if the rule does not say which one is wrong.
         """
         events = list(events)
-        places = {self.event(at): int(at) for at, _ in events}
+        positions = {self.event(at): int(at) for at, _ in events}
         rows = [(int(self.rows[at]), text) for at, text in events]
         summary, damage = (with_subjects(text, self.codes) for text in (summary, damage))
-        found = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
-        moment = self.picture([places[event.event] for event in found.events], facts)
-        return replace(found, moment=moment, rivals=tuple(self.event(at) for at in rivals if at != events[-1][0]))
+        violation = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
+        picture = self.picture([positions[event.event] for event in violation.events], facts)
+        others = tuple(self.event(at) for at in rivals if at != events[-1][0])
+        return replace(violation, moment=picture, rivals=others)
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What the family's picture of a violation shows (`Violation.moment`); None: the family has none.
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """The data for the family's picture of a violation (`Violation.moment`), or None if it has no picture.
 
-        places: of its events, in the order of the story; facts: its numbers and names.
+        positions: the violation's events, in the order of its steps.
+        facts: the violation's facts.
         """
         return None
 
 
 def splitmix64(count: int) -> Int64:
-    """Shape (count,): numbers that look random and are always the same; sums of different ones are equal once in 2^64.
+    """Shape (count,): fixed pseudorandom numbers. Two different subsets have the same sum with probability 2^-64.
 
-    SplitMix64 (Steele, Lea & Flood, OOPSLA 2014): to import numpy.random takes longer than to check a small trace.
+    This is SplitMix64 (Steele, Lea & Flood, OOPSLA 2014). Importing numpy.random would take longer than checking a
+    small trace.
     """
     mixed = np.arange(1, count + 1, dtype=np.uint64) * np.uint64(0x9E3779B97F4A7C15)
     mixed = (mixed ^ (mixed >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
@@ -361,8 +376,8 @@ def splitmix64(count: int) -> Int64:
     return numbers
 
 
-def _set_numbers(lists: ListColumn | None, rows: Int64) -> Int64:
-    """A number for each row's list of names, the same for the same names."""
+def _set_hashes(lists: ListColumn | None, rows: Int64) -> Int64:
+    """A hash of each row's list of names that ignores their order."""
     if lists is None or not isinstance(lists.items, Column) or lists.items.texts is None or not len(lists.items):
         return np.zeros(len(rows), np.int64)
     with np.errstate(over="ignore"):

@@ -1,4 +1,4 @@
-"""Witnesses of violations: a few events, causes first, and what ties each to the ones before it."""
+"""Builds the witness of a violation: a few events, causes first, and the edges that link them."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import order_by
+from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
 from tracekit.results import Edge, Violation
 
@@ -24,38 +25,38 @@ def violation(
     ties: Iterable[tuple[int, int, str]] | None = None,
     moment: Mapping[str, Any] | None = None,
 ) -> Violation:
-    """A violation from the rows of its events, each with its words; the last one is where the rule was broken.
+    """Builds a violation from the row and description of each event. The rule was broken at the last one.
 
     Parameters
     ----------
-    facts: numbers and names, those of numpy as well.
-    ties: (row, row, reason): why one event comes before another, where that is not happens-before; then the events
-        stand as they are given.
-    moment: what the family's picture shows, see `Violation`.
+    facts: numbers and names. NumPy values are converted.
+    ties: (row, row, reason) for each edge, if the edges are not those of happens-before. The events then keep the order
+        in which they are given.
+    moment: the data for the family's picture; see `Violation`.
     """
     texts = {int(row): text for row, text in reversed(events)}
     final = int(events[-1][0])
     if ties is None:
         rows = [row for row in in_causal_order(execution, list(texts)) if row != final] + [final]
-        tied = edges(execution, rows)
+        links = edges(execution, rows)
     else:
         rows = list(dict.fromkeys(int(row) for row, _ in events))
-        tied = tuple(dict.fromkeys(execution.edge(*tie) for tie in ties))
+        links = tuple(dict.fromkeys(execution.edge(*tie) for tie in ties))
     return Violation(
-        anomaly, summary, execution.witness([(row, texts[row]) for row in rows]), tied,
-        {name: _plain(value) for name, value in facts.items()}, damage, moment,
+        anomaly, summary, execution.witness([(row, texts[row]) for row in rows]), links,
+        {name: _to_json(value) for name, value in facts.items()}, damage, moment,
     )  # fmt: skip
 
 
-def _plain(value: Any) -> Any:
-    """A value as JSON has it."""
+def _to_json(value: Any) -> Any:
+    """Converts NumPy values and tuples to plain JSON values."""
     if isinstance(value, np.ndarray | np.generic):
         return value.tolist()
-    return [_plain(member) for member in value] if isinstance(value, list | tuple) else value
+    return [_to_json(member) for member in value] if isinstance(value, list | tuple) else value
 
 
 def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
-    """Rows in an order that respects happens-before; a global clock or a recorder's order decides among the others."""
+    """Sorts rows so that they respect happens-before. A recorder's order or a global clock orders concurrent ones."""
     at = np.asarray(rows, np.int64)
     for name in ("index", "true_time_ns"):
         column = execution.trace.get(name)
@@ -68,22 +69,22 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
 
 
 def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:
-    """Ties each event to the nearest one before it that happens before it, and a receive to its send."""
-    found, order = [], execution.happens_before
+    """Links each event to the nearest earlier one that happens before it, and each receive to its send."""
+    links, order = [], execution.happens_before
     for i, row in enumerate(rows):
         nearest = next((earlier for earlier in reversed(rows[:i]) if bool(order.precedes(earlier, row))), None)
         sends = [send for send in order.senders(row).tolist() if send in rows]
         if nearest is not None and nearest not in sends:
-            found.append(execution.edge(nearest, row, _reason(execution, nearest, row)))
-        found += [execution.edge(send, row) for send in sends]
-    return tuple(found)
+            links.append(execution.edge(nearest, row, _message_chain(execution, nearest, row)))
+        links += [execution.edge(send, row) for send in sends]
+    return tuple(links)
 
 
-def _reason(execution: Execution, first: int, second: int) -> str | None:
-    """The messages between two events of different processes, where they are few and none carried it alone."""
+def _message_chain(execution: Execution, first: int, second: int) -> Statement | None:
+    """Names the messages that lead from one event to another, if it takes two or three of them."""
     if execution.carrier(first, second) is not None:
         return None
     order = execution.happens_before
     path = order.path(first, second).tolist()
     messages = [order.messages.name(row) for send, row in pairwise(path) if order.messages.send_of[row] == send]
-    return f"messages {', '.join(messages)}" if 1 < len(messages) <= 3 else None
+    return Statement(Link.MESSAGE, f"messages {', '.join(messages)}") if 1 < len(messages) <= 3 else None

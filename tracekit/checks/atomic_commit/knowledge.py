@@ -50,7 +50,7 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
     """Whether who decided had the yes vote of each participant: its own, or one that it had received."""
     made, told = decisions[members.decision], transactions.told(VOTE, decisions.txn)
     votes = told[told.value == YES_VOTE]
-    case, vote = members.joined(votes, "txn", "process")
+    case, vote = members.join(votes, "txn", "process")
     received = np.zeros(len(members), np.bool_)
     received[case[(votes.listener[vote] == made.process[case]) & (votes.at[vote] <= made.at[case])]] = True
     own = members.process == made.process
@@ -73,7 +73,7 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
     since = np.searchsorted(transactions.process, members.process)  # without a yes vote: from its first event on
     votes = transactions.done[VOTE]
     votes = votes[votes.value == YES_VOTE].first("txn", "process")
-    case, vote = members.joined(votes, "txn", "process")
+    case, vote = members.join(votes, "txn", "process")
     since[case] = votes.at[vote]
     crashes = np.flatnonzero(transactions.crashes)
     crash = np.append(crashes, NOT_KNOWN)[np.searchsorted(crashes, since)]
@@ -95,7 +95,7 @@ def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> B
 def repeats(transactions: Transactions, decisions: Acts) -> Bool:
     """Which decisions others had told their processes, or may have: who repeats one need know nothing else."""
     told = transactions.told(DECISION, decisions.txn)
-    decision, word = decisions.joined(told, "txn", process="listener")
+    decision, word = decisions.join(told, "txn", process="listener")
     same = (told.value[word] == decisions.value[decision]) | (told.value[word] == NOT_KNOWN)
     found = np.zeros(len(decisions), np.bool_)
     found[decision[same & (told.at[word] <= decisions.at[decision])]] = True

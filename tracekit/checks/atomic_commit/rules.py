@@ -30,7 +30,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.rule import SHOWN, Finding, every, one, rule
+from tracekit.rules.rule import MAX_NAMED, Finding, every, one, rule
 from tracekit.trace.schema import Kind
 
 commit_rule = partial(rule, Transactions, domain="commit")
@@ -57,7 +57,7 @@ def agreement(transactions: Transactions) -> Finding:
             [first, second] for second in range(len(decisions)) for first in range(second)
             if process[first] != process[second] and value[first] != value[second]
         )  # fmt: skip
-        committed, aborted = (transactions.who(decisions[value == v])[:SHOWN] for v in (COMMIT, ABORT))
+        committed, aborted = (transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT))
         name, began = transactions.txn_name(decisions.txn[0]), transactions.began(decisions.txn[0])
         return transactions.violation(
             "different-decisions",
@@ -116,18 +116,18 @@ def validity(transactions: Transactions) -> Finding:
         at, txn = commits.at[decision], commits.txn[decision]
         process, name = transactions.name(at), transactions.txn_name(txn)
         shown = refusals[refusals.txn == txn].first("process")
-        names = transactions.who(shown)[:SHOWN]
+        names = transactions.who(shown)[:MAX_NAMED]
         anomaly, why = "committed-despite-no", f"although {listed(names)} voted no"
         if not len(shown):
             lacking = voters[(voters.decision == decision) & (agreed == NO)]
-            shown, names = votes[votes.among(lacking, "txn", "process")], transactions.who(lacking)[:SHOWN]
+            shown, names = votes[votes.among(lacking, "txn", "process")], transactions.who(lacking)[:MAX_NAMED]
             silent = not lacking.among(shown, "process").all()
             anomaly = "committed-without-vote" if silent else "committed-before-vote"
             why = f"without {'a' if silent else 'knowing the'} yes vote of {listed(names)}"
         return transactions.violation(
             anomaly,
             f"{process} committed {name} {why}. Commit may be decided only if all participants have voted yes.",
-            transactions.texts_of(*transactions.began(txn), *shown.at[:SHOWN], at),
+            transactions.texts_of(*transactions.began(txn), *shown.at[:MAX_NAMED], at),
             facts={"transaction": name, "process": process, "participants at fault": names},
         )
 
@@ -214,7 +214,7 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     def describe(decision: int) -> Violation:
         at, txn = decisions.at[decision], decisions.txn[decision]
         process, name = transactions.name(at), transactions.txn_name(txn)
-        cast = votes[votes.txn == txn].first("process")[:SHOWN]
+        cast = votes[votes.txn == txn].first("process")[:MAX_NAMED]
         names = transactions.who(cast)
         return transactions.violation(
             "aborted-without-reason",
@@ -249,7 +249,7 @@ def termination(transactions: Transactions) -> Finding:
         sure = waiting[would_record(transactions, waiting, DECISION, own)]
 
     def describe(late: Acts) -> Violation:
-        names, name = transactions.who(late)[:SHOWN], transactions.txn_name(late.txn[0])
+        names, name = transactions.who(late)[:MAX_NAMED], transactions.txn_name(late.txn[0])
         last = np.flatnonzero((transactions.txn == late.txn[0]) & (transactions.process == late.process[0]))[-1]
         others = decisions.at[decisions.txn == late.txn[0]][:1]
         return transactions.violation(
@@ -281,7 +281,7 @@ def _unrepaired(transactions: Transactions) -> str:
     down = [transactions.name(at) for at in last[crashed[last]]]
     if down:
         return f"{listed(down[:3])} {'was' if len(down) == 1 else 'were'} down at the end"
-    return transactions.unhealed
+    return transactions.unhealed or ""
 
 
 # 7.4: a process is uncertain from its yes vote until it knows the decision, and may be blocked for as long
@@ -381,9 +381,9 @@ def pre_commit(transactions: Transactions) -> Finding:
     def describe(decision: int) -> Violation:
         at, lacking = commits.at[decision], members[(members.decision == decision) & (ready == NO)]
         process, name = transactions.name(at), transactions.txn_name(commits.txn[decision])
-        names = transactions.who(lacking)[:SHOWN]
+        names = transactions.who(lacking)[:MAX_NAMED]
         known = [transactions.done[act].first("txn", "process") for act in (VOTE, PRE_COMMIT)]
-        shown = [other for acts in known for other in acts.at[acts.among(lacking, "txn", "process")][:SHOWN]]
+        shown = [other for acts in known for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]]
         return transactions.violation(
             "committed-before-pre-commit",
             f"{process} committed {name} {_ignorance(process, names)}. "

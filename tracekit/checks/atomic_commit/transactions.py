@@ -12,7 +12,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.rules.facts import NOT_KNOWN, Facts
-from tracekit.rules.fields import not_recorded, recorded
+from tracekit.rules.fields import is_recorded, missing_fields
 from tracekit.rules.past import Past
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -99,7 +99,7 @@ class Transactions(Timeline):
     @cached_property
     def txn(self) -> Int64:
         """The transaction that each event is about; -1: none, or it is not recorded."""
-        usable = ~self.kind(Kind.FAULT) & recorded(self.execution, "commit.txn")
+        usable = ~self.kind(Kind.FAULT) & is_recorded(self.execution, "commit.txn")
         return np.where(usable, self.values("commit.txn"), NOT_KNOWN)
 
     def parties(self, events: Bool) -> Parties:
@@ -116,7 +116,7 @@ class Transactions(Timeline):
 
     def members(self, decisions: Acts) -> Members:
         """See `Members`."""
-        which, member = decisions.joined(self.participants, "txn")
+        which, member = decisions.join(self.participants, "txn")
         return Members(decisions.at[which], decisions.txn[which], self.participants.process[member], which)
 
     @cached_property
@@ -165,10 +165,10 @@ class Transactions(Timeline):
     def doubts(self, *acts: Act) -> tuple[str, ...]:
         """Reasons where what processes did is not recorded though its events are, or not so that it can be used."""
         present = [name for name in ("commit.txn", *(act.field for act in acts)) if self.present(name).any()]
-        reasons = not_recorded(self.execution, *present)
+        reasons: tuple[str, ...] = missing_fields(self.execution, *present)
         for act in () if reasons else acts:
             missing = not len(self.done[act]) and not self.trace.names.isdisjoint(act.events)
-            reasons += self._read[act][1] or (not_recorded(self.execution, act.field) if missing else ())
+            reasons += self._read[act][1] or (missing_fields(self.execution, act.field) if missing else ())
         return reasons
 
     def told(self, act: Act, txns: Int64) -> Told:
@@ -187,13 +187,13 @@ class Transactions(Timeline):
         sender, listener = np.where(received, peer, process), np.where(received, process, NOT_KNOWN)
         told = Told(at, self.txn[at], sender, value, listener)[value != OTHER]
         unsaid, own = np.flatnonzero(told.value == NOT_KNOWN), self.done[act].first("txn", "process")
-        which, done = told[unsaid].joined(own, "txn", "process")
+        which, done = told[unsaid].join(own, "txn", "process")
         told.value[unsaid[which]] = own.value[done]
         return told
 
     def next_of(self, parties: Parties, others: Parties) -> Int64:
         """The place of each process's first other event on its transaction, from one on; -1: there is none."""
-        which, other = parties.joined(others, "txn", "process")
+        which, other = parties.join(others, "txn", "process")
         since = others.at[other] >= parties.at[which]
         found = np.full(len(parties), len(self.rows))
         np.minimum.at(found, which[since], others.at[other[since]])
@@ -228,7 +228,7 @@ class Transactions(Timeline):
             for process, value, at in zip(acts.process, acts.value, acts.at, strict=True):
                 wrong = act is DECISION or value == NO_VOTE
                 table.add(at, self.names[process], column, texts.get(int(value), "?"), wrong)
-        return table.moment(f"Votes and decisions on {self.txn_name(txn)}")
+        return table.picture(f"Votes and decisions on {self.txn_name(txn)}")
 
     def txn_name(self, txn: int | np.integer[Any]) -> str:
         """A transaction as the recording names it."""

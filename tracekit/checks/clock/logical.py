@@ -20,7 +20,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
 from tracekit.rules.gaps import DeclaredWhole, Gaps
-from tracekit.rules.rows import Rows
+from tracekit.rules.rows import RowView
 from tracekit.rules.rule import Finding, together
 
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
@@ -174,7 +174,7 @@ class Account:
     facts: Mapping[str, Any]
 
 
-class LogicalClocks(Rows):
+class LogicalClocks(RowView):
     """Recorded timestamps of one sort, read by their recorder's convention. A subclass judges them."""
 
     timed: Timed

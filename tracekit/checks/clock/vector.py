@@ -34,7 +34,7 @@ from tracekit.kernels.clocks import STARTED
 from tracekit.kernels.engine import kernels
 from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.rules.rule import Finding, rule
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
@@ -91,7 +91,7 @@ class VectorClocks(CountingClocks):
     def _all_zero(self, among: Bool) -> Bool:
         """Shape (n,): which of some vectors consist of zeros only."""
         rows, offsets = np.flatnonzero(among), self.column.offsets
-        owner, at = spans(offsets[rows], offsets[rows + 1])
+        owner, at = expand_ranges(offsets[rows], offsets[rows + 1])
         nonzero = np.bincount(owner, weights=self.values[at] != 0, minlength=len(rows)) > 0
         found = np.zeros(len(among), np.bool_)
         found[rows[~nonzero]] = True

@@ -14,7 +14,7 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import Facts
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.real_time import RealTime
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
@@ -123,7 +123,7 @@ class Ring(Timeline):
         """Positions that are no numbers."""
         spoken = any(self.present(column).any() for column in POSITIONS)
         why = "some positions on the ring are no numbers, so their order is not known"
-        return not_recorded(self.execution, *needs) or (why,) * (bool(spoken) and not self._ranks)
+        return missing_fields(self.execution, *needs) or (why,) * (bool(spoken) and not self._ranks)
 
     @cached_property
     def time(self) -> RealTime:
@@ -371,7 +371,7 @@ class Ring(Timeline):
         """Why the ring may still have been changing at the end; empty where the run is declared settled."""
         if not self.trace.run.quiescent:
             return "the run is not marked quiescent: it may have ended before the ring was settled"
-        return self.unhealed
+        return self.unhealed or ""
 
     # In words
 

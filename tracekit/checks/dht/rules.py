@@ -19,7 +19,7 @@ from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, Stays
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.rules.rule import Finding, every, rule
 from tracekit.trace.schema import Kind
 
@@ -47,7 +47,7 @@ def lookup(ring: Ring) -> Finding:
     calls, nodes, gone = ring.lookups, ring.inside, ring.outside
     judged = (calls.position >= 0) & (calls.node >= 0)
     absent, skipped, answers = *np.full((2, len(calls)), -1), answer(True, judged & calls.among(ring.states, "node"))
-    case, span = calls.joined(gone, "node")
+    case, span = calls.join(gone, "node")
     whole = ring.time.before(gone.at[span], calls.began[case]) & ring.time.before(calls.at[case], gone.until[span])
     absent[case[whole]] = span[whole]
     low, high = on_the_way(nodes, calls.position, calls.node)
@@ -150,14 +150,14 @@ def replication(ring: Ring) -> Finding:
 
 def _number(copies: Copies, keys: Facts) -> Int64:
     """How many copies each of some keys has."""
-    return np.bincount(keys.joined(copies, "key")[0], minlength=len(keys))
+    return np.bincount(keys.join(copies, "key")[0], minlength=len(keys))
 
 
 @dht_rule("dht.durability", "key", "dht.key", applies=occurs("dht.put"))
 def durability(ring: Ring) -> Finding:
     """No acknowledged key is lost while fewer of its hosts fail than it has copies, between two rebalancings."""
     gone = ring.puts[~ring.puts.among(ring.held, "key")]
-    key, copy = gone.joined(ring.copies, "key")
+    key, copy = gone.join(ring.copies, "key")
     failed, at = ring.failed[copy] >= 0, np.maximum(ring.failed, ring.copies.at)[copy]
     stored = ring.stored[ring.stored.held]
     last_copy, end = _latest(ring, len(gone), *_at(gone, stored)), _latest(ring, len(gone), key, at)
@@ -189,7 +189,7 @@ def durability(ring: Ring) -> Finding:
 
 def _at(keys: Facts, copies: Copies) -> tuple[Int64, Int64]:
     """The copies of some keys: which key, and where it was stored."""
-    key, copy = keys.joined(copies, "key")
+    key, copy = keys.join(copies, "key")
     return key, copies.at[copy]
 
 
@@ -226,7 +226,7 @@ def movement(ring: Ring) -> Finding:
     nodes, replicas = ring.inside, int(ring.puts.replicas.max(initial=-1))
     moved = ring.moved[::-1].first("call", "process", "arc")  # keys between the same two nodes belong together
     low, high = on_the_way(nodes, moved.position, moved.node)
-    case, which = spans(low, high)
+    case, which = expand_ranges(low, high)
     which %= max(len(nodes), 1)
     there = ring.throughout(nodes[which], moved.began[case], moved.at[case])
     there[nodes.process[which] == moved.process[case]] = NO

@@ -127,7 +127,7 @@ class Locks(Timeline):
     @cached_property
     def calls(self) -> Calls:
         """Operations acquire and release; one that is answered again, stands there again."""
-        done, places, none = self.execution.operations, self.places, np.full(1, -1)
+        done, places, none = self.execution.operations, self.positions, np.full(1, -1)
         asked, answered = np.append(places, none)[done.invoke], np.append(places, none)[done.completion]
         gets, gives = self._called(ACQUIRE), self._called(RELEASE)
         again = difference(np.flatnonzero((gets | gives) & self.kind(Kind.OK)), answered)
@@ -139,7 +139,7 @@ class Locks(Timeline):
         outcome = np.where(refused, NO, np.where(self.kind(Kind.OK), YES, MAYBE))[at]
         calls = Calls(at, asked, self.process[at], self.values("op")[at], lock, gets[at] | gets[other], outcome)
         calls = calls[calls.gets | gives[at] | gives[other]]
-        which, same = calls.joined(calls[calls.asked >= 0], "process", "op")
+        which, same = calls.join(calls[calls.asked >= 0], "process", "op")
         known = (calls.asked[which] < 0) & (calls.op[which] >= 0)
         calls.asked[which[known]] = calls.asked[calls.asked >= 0][same[known]]
         return calls.by("at")

@@ -13,7 +13,7 @@ from tracekit.checks.lock.ends import Ends, leases
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, UNCLEAR, Events, Locks
 from tracekit.execution import Execution
 from tracekit.rules.answers import NO, Answers
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.rules.real_time import RealTime
 from tracekit.trace.schema import Kind
 
@@ -108,7 +108,7 @@ class Holdings:
     def over(self, which: Int64, at: Int64) -> Answers:
         """Whether holdings were over at events, pair by pair, by what is recorded of their ends."""
         over = np.full(len(which), NO)
-        pair, end = spans(*(np.searchsorted(self.ends.holding, which, side) for side in ("left", "right")))
+        pair, end = expand_ranges(*(np.searchsorted(self.ends.holding, which, side) for side in ("left", "right")))
         np.maximum.at(over, pair, self.ends[end].came(self.time, at[pair]))
         return over
 

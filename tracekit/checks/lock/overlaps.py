@@ -9,7 +9,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, GRANT, SHARED, UNCLEAR
 from tracekit.checks.lock.holdings import Holdings
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 
 PAIRS = 5_000_000
 """How many pairs of holdings are compared at most; what would need more is not decided."""
@@ -131,7 +131,7 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
         low, high = low + which, low + np.maximum(which, until)
     low, high = np.searchsorted((whose + np.arange(h))[by], [low, high])
     affordable = np.cumsum(high - low) <= PAIRS
-    case, again = spans(low, np.where(affordable, high, low))
+    case, again = expand_ranges(low, np.where(affordable, high, low))
     again, mine, at = by[again], all.at[which[case]], at[case]
     may = (all.at[again] != mine) & ~time.before(all.at[again], mine) & ~time.before(at, all.at[again])
     may &= ~time.before(at, mine) & (holdings.over(again, at) != NO)
@@ -153,7 +153,7 @@ def _ended_unseen(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> 
     leased = missed & isin(which, ends.holding[~ends.recorded])
     if holdings.locks.trace.names & set(GIVEN_BACK):
         return missed
-    case, again = mine[leased].joined(holdings.all, "lock", "holder")
+    case, again = mine[leased].join(holdings.all, "lock", "holder")
     case, again = (pair[again > other[leased][case]] for pair in (case, again))
     if (holdings.over(which[leased][case], holdings.all.at[again]) == NO).any():
         return missed
@@ -231,7 +231,7 @@ def certain(holdings: Holdings, found: Overlaps) -> Bool:
         return np.zeros(len(found), np.bool_)
     clear = found[(found.apart == NO) & ~vague[found.holding] & ~vague[found.other]]
     ends = events[(events.what == END) & ((events.token >= 0) | (missing + int(holdings.vague.sum()) < 2))]
-    case, end = clear.joined(ends, "holding")
+    case, end = clear.join(ends, "holding")
     second, after = holdings.all.at[clear.other[case]], ends[end]
     once = (after.process == holdings.locks.process[second]) | (after.process == after.holder)
     proven = clear.holding[case[once & holdings.time.before(second, after.at)]]

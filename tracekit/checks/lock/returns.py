@@ -58,7 +58,7 @@ def rightful(holdings: Holdings, given: Returns) -> tuple[Answers, Int64]:
     few = max(1, PAIRS // max(1, len(holdings)))
     answers[stray[few:]] = MAYBE
     stray = stray[:few]
-    case, which = given[stray].joined(holdings.all, "lock")
+    case, which = given[stray].join(holdings.all, "lock")
     release, holding = given[stray[case]], holdings.all[which]
     began = holdings.time.passed(holding.at, holding.at, np.maximum(release.asked, 0))
     began[release.asked < 0] = MAYBE

@@ -18,7 +18,7 @@ from tracekit.checks.lock.returns import returns, rightful
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
-from tracekit.rules.facts import Facts, differing
+from tracekit.rules.facts import Facts, first_difference
 from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.trace.schema import Kind
 
@@ -117,7 +117,7 @@ def _extensions(holdings: Holdings) -> _Extensions:
     found = events[events.what == EXTEND]
     extensions = _Extensions(found.at, found.lock, found.holder, found.token, np.full(len(found), -1))
     expiries = events[locks.named("lock.expire")[events.at] & (events.token >= 0)]
-    case, expiry = extensions.joined(expiries, "lock", "holder", "token")
+    case, expiry = extensions.join(expiries, "lock", "holder", "token")
     first, second = expiries.at[expiry], found.at[case]
     before = locks.execution.happens_before.precedes(locks.rows[first], locks.rows[second])
     extensions.expired[case[before]] = first[before]
@@ -280,7 +280,7 @@ def fencing(locks: Locks) -> Finding:
     return together(
         locks, "token",
         one("holder", per=["sequence", "number"], of=grants, certain=np.full(len(grants), True), examined=0,
-            describe=lambda alike: describe("token-given-twice", twice, differing(alike, "holder")[1])),
+            describe=lambda alike: describe("token-given-twice", twice, first_difference(alike, "holder")[1])),
         every(grants, larger, lambda case: describe("token-not-larger", smaller, grants[[top[case], case]]),
               "neither messages nor a clock order it and the grant before it", certain=np.full(len(grants), True)),
         every(writes, answer(writes.number >= writes.number[newest]),

@@ -80,7 +80,7 @@ def _known_since(proposals: Steps, ballots: Steps) -> Int64:
     new = np.append(True, (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1))[: len(known)]
     start = known.ballot[np.maximum.accumulate(np.where(new, np.arange(len(known)), 0))]
     since = np.full(len(ballots) + 1, np.iinfo(np.int64).max)
-    which, of = ballots.joined(known, "instance", "ballot")
+    which, of = ballots.join(known, "instance", "ballot")
     since[which] = start[of]
     return since
 

@@ -15,7 +15,7 @@ from tracekit.checks.paxos.choice import choices
 from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, quorum, unless
-from tracekit.rules.facts import NOT_KNOWN, differing
+from tracekit.rules.facts import NOT_KNOWN, first_difference
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
 
@@ -92,7 +92,7 @@ def agreement(paxos: Paxos) -> Finding:
     chosen = ballots.where((np.diff(ballots.bounds) >= group.majority) & counted)
 
     def describe(alike: Steps) -> Violation:
-        _, pair = differing(alike, "value")
+        _, pair = first_difference(alike, "value")
         events, how, deciding = [], [], []
         names = [paxos.value_name(value) for value in pair.value]
         for at, ballot, value, name in zip(pair.at, pair.ballot, pair.value, names, strict=True):
@@ -305,7 +305,7 @@ def _accepted(paxos: Paxos, learned: Steps) -> Answers:
     """Whether a majority had accepted each value learned, under one ballot; be it one of which nothing is recorded."""
     votes, on = paxos.acceptances, ("instance", "ballot", "value")
     records = partial(paxos.records_answers, votes, "paxos.accept", "paxos.accepted", paxos.requests)
-    which, of = learned.joined(paxos.proposals, "instance", "value")
+    which, of = learned.join(paxos.proposals, "instance", "value")
     answers, cases = np.full(len(learned), NO), replace(learned[which], ballot=paxos.proposals.ballot[of])
     np.maximum.at(answers, which, _by_quorum(paxos, cases, votes, on, records, np.full(len(cases), False)))
     rest = np.flatnonzero(answers == NO)
@@ -360,9 +360,9 @@ def _votes(paxos: Paxos, cases: Steps, steps: Steps, on: tuple[str, ...], record
 
 def _pairs(cases: Steps, steps: Steps, *on: str) -> tuple[Int64, Int64]:
     """As `Facts.joined`, with the steps for all instances as well."""
-    case, step = cases.joined(steps, *on)
+    case, step = cases.join(steps, *on)
     for_all = np.flatnonzero(steps.instance == ALL)
-    others, of = cases.joined(steps[for_all], "ballot")
+    others, of = cases.join(steps[for_all], "ballot")
     return np.append(case, others), np.append(step, for_all[of])
 
 
@@ -415,7 +415,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
     proposers = (paxos.begun + paxos.requests).first("instance", "ballot", "process")
     proposers = proposers[proposers.process >= 0]
     for_all, for_one = proposers[proposers.instance == ALL], proposers[proposers.instance != ALL]
-    which, of = for_one.joined(for_all, "ballot")  # who proposes in an instance began that ballot for all
+    which, of = for_one.join(for_all, "ballot")  # who proposes in an instance began that ballot for all
     proposers += replace(for_all[of], instance=for_one.instance[which])
     values = paxos.proposals
     nobody, nothing = np.full(len(values), NOT_KNOWN), np.full(len(proposers), NOT_KNOWN)
@@ -432,12 +432,12 @@ def unique_ballot(paxos: Paxos) -> Finding:
         facts = {**paxos.about(ballot), "ballot": number}
         one_ballot = ballot.per("ballot")
         if one_ballot.differ("value")[0]:
-            anomaly, pair = "ballot-with-two-values", differing(ballot, "value")[1]
+            anomaly, pair = "ballot-with-two-values", first_difference(ballot, "value")[1]
             names = [paxos.value_name(value) for value in pair.value]
             summary = f"Ballot {number}{where} carries two values, {shown(names[0])} and {shown(names[1])}."
             facts |= {"values": names}
         elif one_ballot.differ("process")[0]:
-            anomaly, pair = "ballot-of-two-proposers", differing(ballot, "process")[1]
+            anomaly, pair = "ballot-of-two-proposers", first_difference(ballot, "process")[1]
             names = [paxos.names[process] for process in pair.process]
             summary = (
                 f"{listed(names)} both use ballot {number}{where}. Proposers choose from disjoint sets of numbers."

@@ -14,7 +14,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
 from tracekit.rules.facts import NOT_KNOWN, Facts
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.past import Past
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
@@ -137,7 +137,7 @@ class Paxos(Timeline):
                 table.add(
                     at, row or self.names[process], f"ballot {ballot}", (verb + what) if not row else what.strip()
                 )
-        return table.moment(
+        return table.picture(
             "Ballots: what was proposed, promised and accepted", [f"ballot {b}" for b in sorted(ballots)]
         )
 
@@ -179,7 +179,7 @@ class Paxos(Timeline):
     @cached_property
     def _unreadable(self) -> tuple[str, ...]:
         columns = (f"paxos.{name}" for name in FIELDS)
-        return not_recorded(self.execution, *(column for column in columns if self.present(column).any()))
+        return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
 
     # Steps
 
@@ -225,7 +225,7 @@ class Paxos(Timeline):
             return found
         ballots = (self.requests + found[found.value >= 0]).per("instance", "ballot")
         known = ballots.where(~ballots.differ("value")).facts.first("instance", "ballot")
-        which, of = found[lacking].joined(known, "instance", "ballot")
+        which, of = found[lacking].join(known, "instance", "ballot")
         value = found.value.copy()
         value[lacking[which]] = known.value[of]
         return replace(found, value=value)
@@ -358,9 +358,9 @@ class Paxos(Timeline):
 
     def happened(self, first: Int64, second: Int64) -> Bool:
         """Whether events were before others, or are the same, pair by pair, whoever knew of it."""
-        if not len(self.moment):
+        if not len(self.time_rank):
             return self.known.precedes(first, second)
-        before: Bool = self.moment[first] <= self.moment[second]
+        before: Bool = self.time_rank[first] <= self.time_rank[second]
         return before
 
     @cached_property
@@ -386,7 +386,7 @@ class Paxos(Timeline):
         They have one at the receipt of a request, at the answer to it, or for somebody else's ballot.
         """
         steps = self.own(steps)
-        which, of = steps.joined(asked, "instance", "ballot")
+        which, of = steps.join(asked, "instance", "ballot")
         for_others = np.zeros(len(steps), np.bool_)
         for_others[which[steps.process[which] != asked.process[of]]] = True
         received, sent = self.kind(Kind.RECEIVE)[steps.at], self.kind(Kind.SEND)[steps.at]

@@ -12,8 +12,8 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.facts import NOT_KNOWN, Facts, spans
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.facts import NOT_KNOWN, Facts, expand_ranges
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
@@ -89,7 +89,7 @@ class Pbft(Timeline):
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Fields of another type."""
         columns = (f"pbft.{name}" for name in FIELDS)
-        return not_recorded(self.execution, *(column for column in columns if self.present(column).any()))
+        return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
 
     # Messages
 
@@ -173,13 +173,13 @@ class Pbft(Timeline):
         names = [f"pbft.{what}_{name}" for name in LISTS[what]]
         lists = [column for name in names if (column := self.trace.lists(name)) is not None]
         nothing, rows = np.empty(0, np.int64), self.rows[at]
-        if len(lists) < len(names) or not_recorded(self.execution, *names):
+        if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
         lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
         recorded = np.logical_and.reduce([column.present[rows] for column in lists]) & (lengths == lengths[0]).all(
             axis=0
         )
-        which, within = spans(np.zeros_like(at), np.where(recorded, lengths[0], 0))
+        which, within = expand_ranges(np.zeros_like(at), np.where(recorded, lengths[0], 0))
         sequence, digest, *view = (self._items(column)[column.offsets[rows[which]] + within] for column in lists)
         return Entries(at[which], view[0] if view else np.zeros_like(which), sequence, digest), recorded
 
@@ -271,7 +271,7 @@ class Pbft(Timeline):
                 code = said.digest[said.at == one][0]
                 when = f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
                 table.add(one, name, phase, self.text_of(code) + when)
-        return table.moment(f"Sequence number {number}: what each replica signed and did, sooner or later", about)
+        return table.picture(f"Sequence number {number}: what each replica signed and did, sooner or later", about)
 
     def request(self, message: Messages) -> str:
         """``write k1 4 (view 0, sequence number 5)``."""

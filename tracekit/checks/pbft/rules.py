@@ -11,7 +11,7 @@ from tracekit.base.words import both, count, listed
 from tracekit.checks.pbft.messages import Messages, Pbft
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
-from tracekit.rules.facts import NOT_KNOWN, differing
+from tracekit.rules.facts import NOT_KNOWN, first_difference
 from tracekit.rules.rule import Finding, every, never, one, rule, together
 from tracekit.trace.schema import Kind
 
@@ -55,7 +55,7 @@ def agreement(p: Pbft) -> Finding:
     why = "executed several requests at one sequence number in one view; for a batch, pbft.digest must be its digest"
 
     def describe(alike: Messages) -> Violation:
-        _, pair = differing(alike, "digest")
+        _, pair = first_difference(alike, "digest")
         names, requests = [p.name(at) for at in pair.at], [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "different-requests-executed",
@@ -84,7 +84,7 @@ def validity(p: Pbft) -> Finding:
     executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]  # the null request has none
     signed, claimed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer), client[executed.at]
     known = np.full(len(executed), False)
-    which, of = executed.joined(asked, "digest")
+    which, of = executed.join(asked, "digest")
     known[which[(claimed[which] == signed[of]) | (claimed[which] < 0)]] = True
 
     def describe(i: int) -> Violation:
@@ -184,7 +184,7 @@ def _proposed(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
     is the first view, or the replica records how this one began.
     """
     proposals = p.proposals.first("process", *MATCH)
-    claim, of = claims.joined(proposals, "process", *MATCH)
+    claim, of = claims.join(proposals, "process", *MATCH)
     early = proposals.at[of] < claims.at[claim]
     leads = claims.among(p.proposals, "view", process="signer")
     primary = np.where(leads, claims.process, NOT_KNOWN)
@@ -206,7 +206,7 @@ def _signed(
     """
     but = np.full(len(claims), NOT_KNOWN) if but is None else but
     votes = votes.first("process", "signer", *MATCH)
-    claim, vote = claims.joined(votes, "process", *MATCH)
+    claim, vote = claims.join(votes, "process", *MATCH)
     counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != but[claim])
     claim, vote = claim[counted], vote[counted]
     signers = np.bincount(claim, minlength=len(claims))
@@ -264,7 +264,7 @@ def checkpoint(p: Pbft) -> Finding:
     stable = _stable(p)
 
     def differ(alike: Messages) -> Violation:
-        _, pair = differing(alike, "digest")
+        _, pair = first_difference(alike, "digest")
         names, states = [p.names[code] for code in pair.signer], [p.text_of(digest) for digest in pair.digest]
         return p.violation(
             "checkpoints-differ",

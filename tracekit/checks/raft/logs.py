@@ -128,7 +128,7 @@ class Logs:
         log, floor = np.full(len(raft.rows), -1), np.ones(len(raft.rows), np.int64)
         self.changed = np.zeros(len(raft.rows), np.bool_)
         self.changed[at], log[at], floor[at] = True, states[:, LOG], states[:, FLOOR]
-        self.log, self.floor = raft.carried(log, self.changed), raft.carried(floor, self.changed)
+        self.log, self.floor = raft.carry_forward(log, self.changed), raft.carry_forward(floor, self.changed)
 
     # Entries
 
@@ -248,7 +248,7 @@ class Logs:
         at = np.minimum.accumulate(following)[::-1][1:]
         there = np.minimum(at, count - 1)
         word = np.where((at < count) & (raft.process[there] == raft.process), said[there], 0)
-        return np.where(raft.carried(lacking.astype(np.int64), lacking | self.changed) > 0, -1, word)
+        return np.where(raft.carry_forward(lacking.astype(np.int64), lacking | self.changed) > 0, -1, word)
 
     @cached_property
     def sure(self) -> Bool:
@@ -281,7 +281,7 @@ class Logs:
         """As recorded, else as rebuilt; -1 unknown."""
         recorded = self.ends[0]
         known = (recorded >= 0) | self.changed
-        return self.raft.carried(np.where(recorded >= 0, recorded, self.index_of(self.log)), known)
+        return self.raft.carry_forward(np.where(recorded >= 0, recorded, self.index_of(self.log)), known)
 
     @cached_property
     def last_term(self) -> Int64:
@@ -289,7 +289,7 @@ class Logs:
         recorded, index = self.ends[1], self.last_index
         rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
         known = (recorded >= 0) | self.changed | (index != self.raft.before(index))
-        return self.raft.carried(np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known)
+        return self.raft.carry_forward(np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known)
 
     @cached_property
     def still_leads(self) -> Bool:
@@ -326,7 +326,9 @@ class Logs:
         replaced[self.changes.at] = self.changes.replaced
         if self._blind_installs.any():  # what is committed then may be the snapshot, not the entries that it replaced
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
-            log = np.where(raft.carried((~restated).astype(np.int64), self._blind_installs | restated) > 0, -1, log)
+            log = np.where(
+                raft.carry_forward((~restated).astype(np.int64), self._blind_installs | restated) > 0, -1, log
+            )
         if self.lag:
             following = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
             log = np.where((following >= 0) & (raft.process[following] == raft.process), log[following], -1)
@@ -417,7 +419,7 @@ class Logs:
         """See `ends`; without those that say what the process's last such event did."""
         raft, (index, term) = self.raft, self.ends
         known = changed | (index >= 0)
-        before = [raft.before(raft.carried(np.where(changed, -2, end), known)) for end in (index, term)]
+        before = [raft.before(raft.carry_forward(np.where(changed, -2, end), known)) for end in (index, term)]
         again = (index == before[0]) & ((term == before[1]) | (term < 0)) & ~changed & ~raft.restart
         again &= ~self.stale
         return np.where(again, -1, index), np.where(again, -1, term)

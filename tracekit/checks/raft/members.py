@@ -14,7 +14,7 @@ from tracekit.base.words import listed
 from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, majority
 from tracekit.rules.facts import Facts
-from tracekit.rules.fields import recorded
+from tracekit.rules.fields import is_recorded
 from tracekit.trace.columns import Column
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ class Members:
 
     def __init__(self, raft: Raft) -> None:
         self.raft = raft
-        self.reason, self.assumed = self._why_unknown(), not recorded(raft.execution, "raft.voters")
+        self.reason, self.assumed = self._why_unknown(), not is_recorded(raft.execution, "raft.voters")
         self.known = [Configuration(())]
         if self.reason:
             self.used = np.full(len(raft.rows), -1)
@@ -94,7 +94,7 @@ class Members:
             codes = np.array([*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1])[at]
             # Where a log changed without a record of it, the voters may have changed as well
             lost = isin(np.arange(len(codes)), raft.logs.changes.at[raft.logs.changes.agrees < 0]) | raft.logs.stale
-            used = raft.carried(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
+            used = raft.carry_forward(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
             silent = ~isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
             self.used = np.where((used == 0) | (silent & self._joint), -1, used)
 
@@ -108,11 +108,11 @@ class Members:
 
     def _why_unknown(self) -> str:
         raft, logged = self.raft, self.raft.distinct("raft.entry_configurations")
-        if not recorded(raft.execution, "raft.voters"):
+        if not is_recorded(raft.execution, "raft.voters"):
             if logged:
                 return "raft.voters is not recorded, and the logs change who votes (raft.entry_configurations)"
             return "raft.voters is not recorded, and there are learners" if raft.has_learners else ""
-        if self._joint and not recorded(raft.execution, "raft.voters_outgoing"):
+        if self._joint and not is_recorded(raft.execution, "raft.voters_outgoing"):
             return "raft.voters_outgoing is not recorded, and there is joint consensus (raft.entry_configurations)"
         return ""
 
@@ -230,13 +230,13 @@ class Members:
         """The same where a configuration is used once it is applied: any will do from the latest one applied to the
         latest one known to be committed."""
         raft, before = self.raft, np.maximum(at - 1, 0)
-        commit, last = raft.highest(raft.commit)[before], raft.logs.index_of(raft.logs.log[before])
+        commit, last = raft.running_max(raft.commit)[before], raft.logs.index_of(raft.logs.log[before])
         entry = raft.logs.entries(before, np.minimum(commit, np.maximum(last, 0)))
         node = np.where(entry >= 0, self.latest[np.maximum(entry, 0)], -1)
         node = np.where((commit <= 0) | (last == 0), ROOT, node)
         newest, used = self.of(node, raft.process[before]), self.used[before]
         answers = answer(used == newest, (np.minimum(used, newest) >= 0) & ~raft.first[at] & raft.logs.sure[before])
-        applied = raft.highest(raft.numbers("raft.apply_index"))[before]
+        applied = raft.running_max(raft.numbers("raft.apply_index"))[before]
         for i in np.flatnonzero(answers == NO).tolist():
             answers[i] = self._since(int(node[i]), int(applied[i]), raft.process[[before[i]]], int(used[i]))
         return answers

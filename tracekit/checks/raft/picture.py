@@ -31,7 +31,7 @@ def votes_in(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> Map
         table.add(at, raft.names[voter], "votes for", raft.names[candidate])
     for at in leaders.at:
         table.add(at, raft.name(at), "becomes", "leader")
-    return table.moment(f"The election of term {term}, as recorded")
+    return table.picture(f"The election of term {term}, as recorded")
 
 
 def logs_at(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -60,8 +60,8 @@ def logs_at(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> dict
 def _state(raft: Raft, at: int, process: int) -> int:
     """The place of the last event of a process at or before an event; -1: there is none."""
     begin, end = raft.execution.program_order.starts[process : process + 2].tolist()
-    if len(raft.moment):
-        known = int(np.searchsorted(raft.moment[begin:end], raft.moment[at], side="right"))
+    if len(raft.time_rank):
+        known = int(np.searchsorted(raft.time_rank[begin:end], raft.time_rank[at], side="right"))
     else:
         known = int(raft.execution.happens_before.frontiers(raft.rows[at])[0][process])
     return begin + known - 1 if known else -1

@@ -22,8 +22,8 @@ from tracekit.checks.raft.state import LEADER, STATE, Leaders, Raft, occurs
 from tracekit.checks.raft.votes import Votes, answered_votes, candidacies, may_have_voted
 from tracekit.results import Violation
 from tracekit.rules.answers import NO, YES, answer, equal, unless
-from tracekit.rules.facts import Facts, differing
-from tracekit.rules.fields import recorded
+from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.fields import is_recorded
 from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
 
@@ -40,7 +40,7 @@ OTHER_CHANGES = "some changes of that log are not recorded (raft.log_from at eve
 def term_monotonic(raft: Raft) -> Finding:
     """Figure 2: currentTerm increases monotonically."""
     term = raft.numbers(TERM)
-    old = raft.before(raft.carried(term, term >= 0))
+    old = raft.before(raft.carry_forward(term, term >= 0))
     fell = np.flatnonzero((term >= 0) & (term < old)).tolist()
 
     def describe(at: int) -> Violation:
@@ -65,8 +65,8 @@ def election_safety(raft: Raft) -> Finding:
 
     def describe(leaders: Leaders) -> Violation:
         names, term = [raft.name(at) for at in leaders.at], leaders.term[0]
-        if len(raft.moment):  # the one that came last broke the rule
-            leaders = leaders[order_by(raft.moment[leaders.at])]
+        if len(raft.time_rank):  # the one that came last broke the rule
+            leaders = leaders[order_by(raft.time_rank[leaders.at])]
         return raft.violation(
             "two-leaders-in-term",
             f"{listed(names)} {'both' if len(names) == 2 else 'all'} led term {term}. A term has at most one leader.",
@@ -207,7 +207,7 @@ def log_matching(raft: Raft) -> Finding:
     entries = raft.logs.all
 
     def describe(alike: Entries) -> Violation:
-        which, pair = differing(alike, "command", "behind")
+        which, pair = first_difference(alike, "command", "behind")
         pair = raft.in_file_order(pair)
         index, term, names = pair.index[0], pair.term[0], [raft.name(at) for at in pair.at]
         how, words = "different commands in", [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
@@ -273,7 +273,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs, changes = raft.logs, raft.logs.changes
-    known = raft.before(raft.highest(raft.commit))[changes.at]
+    known = raft.before(raft.running_max(raft.commit))[changes.at]
     if logs.lag:  # what was known before the change before
         process = raft.process[changes.at]
         known = np.where(process == np.roll(process, 1), np.roll(known, 1), -1)
@@ -440,11 +440,11 @@ def leader_completeness(raft: Raft) -> Finding:
 @raft_rule("raft.state-machine-safety", "applied entry", COMMIT, LOG)
 def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
-    applied = recorded(raft.execution, "raft.apply_index")
+    applied = is_recorded(raft.execution, "raft.apply_index")
     entries = raft.applied if applied else raft.logs.committed_entries
 
     def describe(alike: Applied) -> Violation:
-        which, pair = differing(alike, "term", "command")
+        which, pair = first_difference(alike, "term", "command")
         index, names, column = pair.index[0], [raft.name(at) for at in pair.at], "raft.apply_digest"
         if which == "term":
             texts = [f"of term {term}" for term in pair.term]
@@ -537,7 +537,7 @@ def configuration_in_use(raft: Raft) -> Finding:
     won = raft.leaders.at[raft.leaders.won]
     decisions = Facts(union(won, raft.commits.at))
     answers = (voters.in_use_late if late else voters.in_use)(decisions.at)
-    stated = recorded(raft.execution, "raft.effective")
+    stated = is_recorded(raft.execution, "raft.effective")
     if not stated and (answers == NO).any():
         answers = unless(voters.in_use_late(decisions.at) != NO, answers)
 

@@ -69,7 +69,7 @@ def last_entries(raft: Raft, found: Snapshots) -> LastEntry:
 def committed_before(raft: Raft, found: Snapshots) -> Answers:
     """Whether the entries of each snapshot were known to be committed: to the process itself, or, of one that comes
     from elsewhere, to anybody of whom it had heard. What the event itself says, is judged."""
-    known = np.maximum(raft.highest(raft.commit), raft.known_commit)
+    known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
     own = np.where(found.taken, known[found.at], raft.before(known)[found.at])
     answers = unless(~raft.records_commits[found.at], answer(own >= found.index, own >= 0))
     asked = ~found.taken & (answers != YES)
@@ -78,10 +78,10 @@ def committed_before(raft: Raft, found: Snapshots) -> Answers:
     heard = np.where(last >= starts, known[np.maximum(last, 0)], -1)
     others = answer((heard >= found.index[asked][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
-    doubt = raft.past.reason or not raft.past.whole or not raft.assumed_whole.processes[runs].all()
+    doubt = raft.past.why_no_order or not raft.past.whole or not raft.assumed_whole.processes[runs].all()
     # It came another way, out of sight; or from a process that does not record what it knew
     sent = raft.execution.messages.send_of[raft.rows[found.at[asked]]]
-    sender = np.where(sent >= 0, raft.places[sent], 0)
+    sender = np.where(sent >= 0, raft.positions[sent], 0)
     unseen = ~raft.kind(Kind.RECEIVE)[found.at[asked]] | (sent < 0) | ~raft.records_commits[sender]
     answers[asked] = unless(bool(doubt) | unseen, others)
     return answers

@@ -109,29 +109,29 @@ class Raft(Timeline):
         """The current term; unknown from where a process stands for election or leads and does not say in which term,
         unless it stood in that one: who follows in a term never leads it."""
         recorded, role = self.numbers("raft.term"), self._recorded_role
-        term = self.carried(recorded, recorded >= 0)
-        before = self.before(self.carried(role, role >= 0))
+        term = self.carry_forward(recorded, recorded >= 0)
+        before = self.before(self.carry_forward(role, role >= 0))
         goes_on = (before == LEADER) | ((before == CANDIDATE) & (self._received_terms <= term))
         another = isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~goes_on
-        return self.carried(np.where(another, -1, recorded), another | (recorded >= 0))
+        return self.carry_forward(np.where(another, -1, recorded), another | (recorded >= 0))
 
     @cached_property
     def _received_terms(self) -> Int64:
         """The highest term that messages told the process of so far; -1: none."""
         told = self.kind(Kind.RECEIVE) & ~self.named("raft.pre_vote", "raft.pre_vote_response")
-        return self.highest(np.where(told, self.numbers("raft.message_term"), -1))
+        return self.running_max(np.where(told, self.numbers("raft.message_term"), -1))
 
     @cached_property
     def commit(self) -> Int64:
         """The commit index."""
         commit = self.numbers("raft.commit")
-        return self.carried(np.where(self.crash, -1, commit), (commit != -1) | self.restart | self.crash)
+        return self.carry_forward(np.where(self.crash, -1, commit), (commit != -1) | self.restart | self.crash)
 
     @cached_property
     def known_commit(self) -> Int64:
         """The commit index, or more: what the process applied or told its followers to be committed is."""
         told = np.where(self.kind(Kind.SEND), self.numbers("raft.message_commit"), -1)
-        return np.maximum(self.commit, self.highest(np.maximum(self.numbers("raft.apply_index"), told)))
+        return np.maximum(self.commit, self.running_max(np.maximum(self.numbers("raft.apply_index"), told)))
 
     @cached_property
     def records_commits(self) -> Bool:
@@ -145,7 +145,7 @@ class Raft(Timeline):
     def vote(self) -> Int64:
         """Whom the process voted for in its term, or `NOBODY`; a new term begins without a vote."""
         vote = self.texts("raft.vote", lambda name: self.codes.get(name, NOBODY))
-        return self.carried(vote, (vote != -1) | (self.term != self.before(self.term)))
+        return self.carry_forward(vote, (vote != -1) | (self.term != self.before(self.term)))
 
     @cached_property
     def _role_field(self) -> Int64:
@@ -164,7 +164,7 @@ class Raft(Timeline):
         """As recorded last. Who leads and enters another term has stepped down, also where that was not recorded."""
         recorded = np.where(self.crash, NO_ROLE, self._recorded_role)
         recorded = np.where(self.restart & (recorded == -1), FOLLOWER, recorded)
-        role, term = self.carried(recorded, recorded != -1), self.carried(self.term, recorded != -1)
+        role, term = self.carry_forward(recorded, recorded != -1), self.carry_forward(self.term, recorded != -1)
         return np.where((role == LEADER) & (term != self.term), FOLLOWER, np.maximum(role, -1))
 
     @property
@@ -193,7 +193,7 @@ class Raft(Timeline):
     @cached_property
     def heard(self) -> Int64:
         """The highest term that the process recorded or received: recorders may leave out that it took it over."""
-        return np.maximum(self.highest(self.term), self._received_terms)
+        return np.maximum(self.running_max(self.term), self._received_terms)
 
     @cached_property
     def reached(self) -> Int64:
@@ -270,12 +270,12 @@ class Raft(Timeline):
         self, cases: Facts, did: Answers, past: Past, describe: Callable[[int], Violation], why: str, method: str
     ) -> Finding:
         """Every case needs a quorum of the voters of its moment. did: (cases, names), in the past of each case."""
-        unknown = tuple(reason for reason in (self.voters.reason, past.reason) if reason)
+        unknown = tuple(reason for reason in (self.voters.reason, past.why_no_order) if reason)
         if unknown and len(cases):
             return Finding(0, reasons=unknown)
-        answers = past.allow_for_gaps(self.voters.quorum(cases.at, did), cases.at)
+        answers = past.assuming_whole(self.voters.quorum(cases.at, did), cases.at)
         return every(
-            cases, answers, describe, why + past.missing,
+            cases, answers, describe, why + past.responses_clause,
             rests_on=self.voters.rests_on + past.rests_on, method=f"{method}, {past.method}",
         )  # fmt: skip
 
@@ -318,4 +318,6 @@ class Raft(Timeline):
         elections = self.named(*(name for name in MESSAGES if not name.startswith(ENTRIES_CAME)))
         copied = (length > np.maximum(self.before(length), 0)) & ~self.leads & ~self.named("raft.init")
         left_out = bool(messages.any() and elections[messages].all() and copied.any())
-        return Past(self, self.members, {name: f"{name}_response" for name in ENTRIES_CAME}, left_out=left_out)
+        return Past(
+            self, self.members, {name: f"{name}_response" for name in ENTRIES_CAME}, requests_unrecorded=left_out
+        )

@@ -106,7 +106,7 @@ def _counted(raft: Raft, won: Leaders) -> Bool:
     at = np.flatnonzero(raft.named(ANSWER) & raft.kind(Kind.RECEIVE) & unclear)
     answers = _Answer(at, raft.process[at], term[at])
     lost = won.among(answers, "process", "term") | won.among(answers[answers.term < 0], "process")
-    stood = raft.carried(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
+    stood = raft.carry_forward(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
     whole = ~raft.first[stood] | raft.named("raft.become_candidate")[stood]
     counted: Bool = whole & ~lost & raft.assumed_whole.records_receipts(ANSWER)[won.process]
     return counted
@@ -125,7 +125,7 @@ def candidacies(raft: Raft, votes: Votes) -> Candidacy:
     found = Candidacy(unknown, unknown, unknown, unknown, unknown, unknown > 0)
     found += Candidacy(at, raft.process[at], raft.term[at], logs.last_term[at], logs.last_index[at], at < 0)
     found += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
-    vote, of = votes.joined(found, "candidate", "term")
+    vote, of = votes.join(found, "candidate", "term")
     rank = found.asked[of] * (1 + (found.at[of] == votes.at[vote]))
     order, chosen = order_by(rank, found.last_term[of], found.last_index[of]), np.zeros(len(votes), np.int64)
     chosen[vote[order]] = of[order]  # the last one stays

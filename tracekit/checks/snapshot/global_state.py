@@ -16,7 +16,7 @@ from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
 from tracekit.rules.answers import answer, unless
-from tracekit.rules.facts import spans
+from tracekit.rules.facts import expand_ranges
 from tracekit.rules.rule import Finding, every, together
 from tracekit.trace.schema import Kind
 
@@ -162,7 +162,7 @@ def _linearized(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tu
     order, begin, process = s.execution.happens_before, s.begin[states], s.process[states]
     first = states[[np.argmin(order.lamport(s.rows[states]))]]
     begun, ended = (Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels)))
-    number, at = spans(np.minimum(begin + begun, ends), begin + ended)
+    number, at = expand_ranges(np.minimum(begin + begun, ends), begin + ended)
     own = s.own[at] | (s.trace.kind[s.rows[at]] == Kind.FAULT)
     number, at = number[~own], at[~own]
     order_of = order_by(order.lamport(s.rows[at]), s.rows[at])

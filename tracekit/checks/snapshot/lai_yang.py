@@ -61,7 +61,7 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     states, sent, color = s.notes["sender_recorded"], s.computation, s.colors
     turned = np.zeros(len(s.rows), np.int64)
     np.maximum.at(turned, s.end_of_state(states.at), states.snapshot)
-    process, arrived = s.highest(turned), sent.received < NEVER
+    process, arrived = s.running_max(turned), sent.received < NEVER
     sender = np.where(sent.stray, color, process[sent.at])
     receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
 

@@ -14,8 +14,8 @@ from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.words import count
 from tracekit.checks.snapshot.traffic import NEVER, Channels, Messages, Notes, Pairs, Traffic
 from tracekit.order.matching import Origin
-from tracekit.rules.facts import spans
-from tracekit.rules.fields import not_recorded
+from tracekit.rules.facts import expand_ranges
+from tracekit.rules.fields import missing_fields
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
@@ -112,7 +112,7 @@ class Snapshots(Timeline):
     def first_place(self, c: Notes, sort: str) -> Int64:
         """Where the first note of a sort stands, on a channel or the state of its end; `NEVER`: there is none."""
         found, notes, event = np.full(len(c), NEVER), self.notes[sort], EVENTS[sort]
-        channel, note = c.joined(notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"]))
+        channel, note = c.join(notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"]))
         np.minimum.at(found, channel, notes.at[note])
         return found
 
@@ -186,7 +186,7 @@ class Snapshots(Timeline):
         receipts = np.flatnonzero(self.kind(Kind.RECEIVE))
         sends = matched.send_of[self.rows[receipts]]
         sends[isin(self.rows[receipts], matched.uncertain)] = -1
-        sent = np.where(sends >= 0, self.places[sends], receipts)
+        sent = np.where(sends >= 0, self.positions[sends], receipts)
         if matched.origin is Origin.MATCHED:  # a marker at the place of another message: some are not recorded
             channel = self.process[sent] * len(self.names) + self.process[receipts]
             wrong = isin(channel, channel[self.own[sent] != self.own[receipts]])
@@ -222,7 +222,9 @@ class Snapshots(Timeline):
 
     def received_between(self, c: Channels, since: Int64, before: Int64) -> Pairs:
         """The messages of each channel that were received at a place or behind it, and before another."""
-        channel, message = spans(*(np.searchsorted(self.computation.received, place) for place in (since, before)))
+        channel, message = expand_ranges(
+            *(np.searchsorted(self.computation.received, place) for place in (since, before))
+        )
         own = self.computation.sender[message] == c.sender[channel]
         return channel[own], message[own]
 
@@ -286,7 +288,7 @@ class Snapshots(Timeline):
     def ended(self) -> bool:
         """Whether the run was left alone until nothing moved, and no message is under way: what is missing would never
         have come."""
-        under_way, member = self.places[self.execution.messages.undelivered], np.append(self.members, True)
+        under_way, member = self.positions[self.execution.messages.undelivered], np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
@@ -319,7 +321,7 @@ class Snapshots(Timeline):
     def lost_before(self, c: Channels, sent: Int64) -> Pairs:
         """The messages of each channel that were sent before a place, and evidently never received."""
         lost = self.computation[self.lost]
-        channel, message = c.joined(lost, "sender", "receiver")
+        channel, message = c.join(lost, "sender", "receiver")
         before = lost.at[message] < sent[channel]
         return channel[before], self.lost[message[before]]
 
@@ -343,7 +345,7 @@ class Snapshots(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[str, ...]:
         """Events that do not say which snapshot or channel they are about, and messages of which no send is known."""
-        reasons = list(not_recorded(self.execution, "snapshot.id"))
+        reasons: list[str] = list(missing_fields(self.execution, "snapshot.id"))
         vague = self.named(RECORD, MARKER, CHANNEL_STATE)
         for notes in self.notes.values():
             vague[notes.at] = False

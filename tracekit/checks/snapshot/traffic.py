@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
-from tracekit.rules.facts import Facts, spans
+from tracekit.rules.facts import Facts, expand_ranges
 
 NEVER = 1 << 62
 """The place of an event that is not recorded: behind all others."""
@@ -108,13 +108,13 @@ class Traffic:
     def early(self, on: Notes, sent: Int64, received: Int64) -> Pairs:
         """Messages that were sent at a place or behind it, and received before another."""
         begin = np.searchsorted(self._sent, self._keys(on, sent))
-        channel, at = spans(begin, np.searchsorted(self._earliest, self._keys(on, received)))
+        channel, at = expand_ranges(begin, np.searchsorted(self._earliest, self._keys(on, received)))
         crossing = self._received[at] < received[channel]
         return channel[crossing], self._numbers[at[crossing]]
 
     def late(self, on: Notes, sent: Int64, received: Int64) -> Pairs:
         """Messages that were sent before a place, and received at another or behind it."""
         begin = np.searchsorted(self._latest, self._keys(on, received))
-        channel, at = spans(begin, np.searchsorted(self._sent, self._keys(on, sent)))
+        channel, at = expand_ranges(begin, np.searchsorted(self._sent, self._keys(on, sent)))
         crossing = (self._received[at] >= received[channel]) & (self._received[at] < NEVER)
         return channel[crossing], self._numbers[at[crossing]]

@@ -9,7 +9,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.rules.facts import Facts, differing
+from tracekit.rules.facts import Facts, first_difference
 from tracekit.rules.rule import Finding, one, rule
 from tracekit.rules.timeline import Timeline, splitmix64
 from tracekit.trace.schema import Kind
@@ -89,7 +89,7 @@ def strong_eventual(replicas: Replicas) -> Finding:
     """Replicas to which the same updates were delivered are in the same state."""
 
     def describe(states: States) -> Violation:
-        _, pair = differing(replicas.in_file_order(states), "digest")
+        _, pair = first_difference(replicas.in_file_order(states), "digest")
         first, second = (replicas.name(at) for at in pair.at)
         updates = sorted(replicas.updates(pair[:1]))
         named = ", ".join(updates[:SHOWN]) + (", ..." if len(updates) > SHOWN else "")
