@@ -1,108 +1,233 @@
-"""Times and durations as logs write them, in nanoseconds."""
+"""Converts the times and durations in logs to nanoseconds. This is the only ISO 8601 parser.
+
+Each value is read on its own terms, so an odd value never changes how the others are read. To do that quickly, values
+are grouped by their layout, which is the string with every digit replaced by 0:
+
+    2026-01-01T00:00:00.000010900Z      0000-00-00T00:00:00.000000000Z
+    2026-01-01T00:00:05                 0000-00-00T00:00:00
+
+A log has few layouts. The grammar is matched once per layout and gives the offsets of the year, the month and so on.
+The digits at those offsets are then converted for all values of the layout at once.
+"""
 
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bytes, Int64
 from tracekit.formats.values import Values, are_int64, label
 from tracekit.trace.columns import numbers_of
 
 UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "iso": 0}
-LENGTHS = {
-    "ns": 1,
-    "us": 1_000,
-    "µs": 1_000,
-    "μs": 1_000,
-    "ms": 1_000_000,
-    "s": 10**9,
-    "m": 60 * 10**9,
-    "h": 3_600 * 10**9,
-}
-LONGEST = 200
-"""Characters of a time. The expressions below take quadratic time."""
+"""The units that a mapping can name, in nanoseconds."""
+SUFFIXES = {"ns": 1, "us": 10**3, "µs": 10**3, "μs": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
+"""The units that a duration such as ``1m2.5s`` can contain, in nanoseconds."""
+MAX_LENGTH = 200
+"""Longer strings are not durations. The limit matters because the expressions for durations take quadratic time."""
+MAX_SECONDS = 2**63 // 10**9
+BATCH = 1 << 15
+"""Times converted at once. Their intermediate arrays fit in the processor's cache."""
+
+_ISO = re.compile(
+    rb"""\s* (?P<year>\d{4}) (-?)
+    (?: (?P<month>\d\d) \2 (?P<day>\d\d) | W (?P<week>\d\d) (?: \2 (?P<weekday>\d) )? )
+    (?: (?: \D | [\x80-\xff]{2,3} )  # any one character, usually T or a space
+        (?P<hour>\d\d) (?: (:?) (?P<minute>\d\d) (?: \8 (?P<second>\d\d) (?: [.,] (?P<fraction>\d{1,9}) \d*+ )? )? )?
+        (?: \ ? (?: Z | [+-] (?P<zone_hour>\d\d) (?: :? (?P<zone_minute>\d\d) (?: :? (?P<zone_second>\d\d) )? )? ) )?
+    )? \s*""",
+    re.VERBOSE,
+)
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
-_WRITTEN = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?:Z|[+-]\d\d:?\d\d)?$")
+_LAST_DIGITS = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?:Z|[+-]\d\d:?\d\d)?$")
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
-def nanoseconds(values: Values, unit: str) -> pa.Array | list[int | None]:
-    """Each distinct value in ns, None where it is no time or 64 bits do not hold it. O(n).
+def nanoseconds(values: Values, unit: str) -> pa.Array:
+    """Converts each distinct value to ns. The result is null where a value is not a time or exceeds 64 bits. O(n).
 
-    unit: of numbers; ``iso``: ISO 8601, without a zone UTC; else a format of ``strptime``. A text with a unit of its
-        own (``1m2.5s``) is read by that.
+    unit: one of `UNITS`, or a format for ``strptime``. A duration with its own units (``1m2.5s``) ignores it.
     """
-    try:
-        found = _all_alike(values, unit)
-    except pa.ArrowInvalid:
-        found = None
-    if found is not None:
-        return found
-    each = (_one(item, unit) for item in values.items)
-    return [moment if moment is not None and are_int64([moment]) else None for moment in each]
-
-
-def _all_alike(values: Values, unit: str) -> pa.Array | None:
-    """All at once; None, or ArrowInvalid, where that is not exact."""
-    distinct, factor = values.distinct, UNITS.get(unit)
-    if isinstance(distinct, list) or not len(distinct) or factor is None:
-        return None
     if unit == "iso":
-        if not values.is_text:
-            return None
-        zoned = distinct[0].as_py()[-1:] == "Z" or re.search(r"[+-]\d\d:?\d\d$", distinct[0].as_py())
-        kind = pa.timestamp("ns", "UTC") if zoned else pa.timestamp("ns")
-        return pc.replace_substring(distinct, ",", ".").cast(kind).cast(pa.int64())
+        times = iso_column(values.distinct if values.is_text else pa.array(values.labels, pa.string()))
+        if not times.null_count:
+            return times
+        others = times.is_null()
+        durations = [_convert(values.items[code], unit) for code in np.flatnonzero(numbers_of(others)).tolist()]
+        return pc.replace_with_mask(times, others, pa.array(durations, pa.int64()))
+    times = _scale_column(values.distinct, UNITS[unit]) if unit in UNITS else None
+    return pa.array([_convert(item, unit) for item in values.items], pa.int64()) if times is None else times
+
+
+def resolution(values: Values, unit: str) -> int:
+    """Returns the precision of a column in ns, judged by the longest fraction among its first thousand values."""
+    endings = (_LAST_DIGITS.search(text[-MAX_LENGTH:]) for text in Values(values.codes, values.distinct[:1000]).labels)
+    sizes = ((SUFFIXES.get(ending[2]) or UNITS.get(unit) or 10**9, ending[1] or "") for ending in endings if ending)
+    return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)
+
+
+# ISO 8601
+
+
+def iso_time(text: bytes) -> int | None:
+    """Converts one ISO 8601 time to ns since 1970, or returns None. A time without a zone is taken as UTC."""
+    match = _ISO.fullmatch(text)
+    if match is None:
+        return None
+    time, valid = _since_epoch(match, {name: int(digits) for name, digits in match.groupdict().items() if digits})
+    return time if valid else None
+
+
+def iso_column(texts: pa.StringArray) -> pa.Array:
+    """Does what `iso_time` does for an array without nulls. O(characters)."""
+    times, valid = np.zeros(len(texts), np.int64), np.zeros(len(texts), np.bool_)
+    for start in range(0, len(texts), BATCH):
+        batch = slice(start, start + BATCH)
+        for layout, rows, digits in _by_layout(texts[batch]):
+            names = (name for name, text in layout.groupdict().items() if text)
+            fields = {name: _number(digits, *layout.span(name)) for name in names}
+            times[batch][rows], valid[batch][rows] = _since_epoch(layout, fields)
+    return pa.array(times, mask=None if valid.all() else ~valid)
+
+
+def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 | slice, Bytes]]:
+    """Yields each valid layout's match, the rows that have it, and their digits, shape (rows, length)."""
+    offsets = np.frombuffer(texts.buffers()[1], np.int32)[texts.offset :][: len(texts) + 1]
+    characters = np.frombuffer(texts.buffers()[2] or b"", np.uint8)[offsets[0] : offsets[-1]]
+    digits = characters - np.uint8(ord("0"))
+    digits *= (digits < 10).view(np.uint8)
+    masked, offsets = characters - digits, offsets - offsets[0]
+    length = offsets[1]
+    if length and (np.diff(offsets) == length).all() and np.array_equal(masked[length:], masked[:-length]):
+        if match := _ISO.fullmatch(masked[:length].tobytes()):  # the usual case needs no grouping
+            yield match, slice(None), digits.reshape(-1, length)
+        return
+    layouts = pa.Array.from_buffers(pa.binary(), len(texts), [None, pa.py_buffer(offsets), pa.py_buffer(masked)])
+    encoded = layouts.dictionary_encode()
+    for code, layout in enumerate(encoded.dictionary.to_pylist()):
+        if match := _ISO.fullmatch(layout):
+            rows = np.flatnonzero(numbers_of(encoded.indices) == code)
+            yield match, rows, sliding_window_view(digits, len(layout))[offsets[rows]]
+
+
+def _number(digits: Bytes, start: int, end: int) -> NDArray[np.int32]:
+    """Reads up to nine adjacent digits of each row as a decimal number."""
+    number = digits[:, start].astype(np.int32)
+    for position in range(start + 1, end):
+        number *= 10
+        number += digits[:, position]
+    return number
+
+
+def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[Any, Any]:
+    """Returns ns since 1970, and whether the time exists and fits 64 bits. The fields are integers or arrays."""
+    days, valid = _week_date(fields) if "week" in fields else _calendar_date(fields)
+    hour, minute, second = fields.get("hour", 0), fields.get("minute", 0), fields.get("second", 0)
+    zone = 3600 * fields.get("zone_hour", 0) + 60 * fields.get("zone_minute", 0) + fields.get("zone_second", 0)
+    is_west = "zone_hour" in fields and layout.string[layout.start("zone_hour") - 1] == ord("-")
+    days = days if isinstance(days, int) else days.astype(np.int64)
+    seconds = 86_400 * days + (3600 * hour + 60 * minute + second + (zone if is_west else -zone))
+    valid &= (hour < 24) & (minute < 60) & (second < 60) & (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
+    return seconds * 10**9 + fields.get("fraction", 0) * 10 ** (9 - len(layout["fraction"] or b"")), valid
+
+
+def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
+    """Returns the days from 1970 to a date such as 2026-03-01, and whether the date exists."""
+    year, month, day = fields["year"], fields["month"], fields["day"]
+    days = _first_of_month(year, month) + day - 1
+    return days, (month >= 1) & (month <= 12) & (day >= 1) & (days < _first_of_month(year, month + 1))
+
+
+def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
+    """Does the same for a date such as 2026-W09-7. A week belongs to the year that contains its Thursday."""
+    year, week, weekday = fields["year"], fields["week"], fields.get("weekday", 1)
+    new_year = _first_of_month(year, 1)
+    thursday = new_year + -new_year % 7 + 7 * (week - 1)  # day 0 was a Thursday
+    return thursday + weekday - 4, (week >= 1) & (thursday < _first_of_month(year, 13)) & (weekday > 0) & (weekday < 8)
+
+
+def _first_of_month(year: Any, month: Any) -> Any:
+    """Returns the days from 1970 to the first of a month. Years are counted from March, so leap days come last."""
+    before_march = (14 - month) // 12
+    year, month = year - before_march, month + 12 * before_march - 3
+    return 365 * year + year // 4 - year // 100 + year // 400 + (153 * month + 2) // 5 - 719_468
+
+
+# Numbers and durations
+
+
+def scale(number: float, unit: str) -> int:
+    """Converts one number to ns. Raises ValueError or OverflowError if it is not finite.
+
+    A float cannot hold nanoseconds since 1970. If it equals a whole number of microseconds, that is what was written,
+    and is returned. Any other float is rounded to the nearest nanosecond.
+    """
+    factor = UNITS[unit]
+    if isinstance(number, int):
+        return number * factor
+    parts = max(factor // 1000, 1)
+    coarse = round(number * parts)
+    if coarse / parts == number:
+        return coarse * (factor // parts)
+    whole, fraction = divmod(number, 1)
+    return int(whole) * factor + round(fraction * factor)
+
+
+def _scale_floats(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
+    """Does what `scale` does for an array. Returns None if a number is too large."""
+    if np.abs(numbers).max() * factor >= 2**62:
+        return None
+    parts = max(factor // 1000, 1)
+    coarse, whole = np.rint(numbers * parts), np.floor(numbers)
+    fine = whole.astype(np.int64) * factor + np.rint((numbers - whole) * factor).astype(np.int64)
+    return pa.array(np.where(coarse / parts == numbers, coarse.astype(np.int64) * (factor // parts), fine))
+
+
+def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | None:
+    """Converts numbers, or strings of numbers, all at once. Returns None if some value needs `_convert`."""
+    if isinstance(distinct, list) or not len(distinct):
+        return None
     if pa.types.is_integer(distinct.type):
         limits = pc.min_max(distinct).as_py()
         return pc.multiply(distinct, factor) if are_int64([n * factor for n in limits.values()]) else None
     if pa.types.is_floating(distinct.type):
-        return _of_fractions(numbers_of(distinct), factor)
-    digits = len(str(factor)) - 1
-    exact = distinct.cast(pa.decimal128(38, digits)).buffers()[1]
-    pairs = np.frombuffer(exact, np.int64).reshape(-1, 2)[: len(distinct)]
-    return pa.array(pairs[:, 0]) if bool((pairs[:, 1] == pairs[:, 0] >> 63).all()) else None
-
-
-def _of_fractions(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
-    """Fractions as they are written, where they have no more than microseconds; else to the nanosecond."""
-    if not len(numbers) or np.abs(numbers).max() * factor >= 2**62:
-        return None
-    parts = max(factor // 1000, 1)
-    short = np.rint(numbers * parts)
-    full = np.floor(numbers)
-    exact = full.astype(np.int64) * factor + np.rint((numbers - full) * factor).astype(np.int64)
-    return pa.array(np.where(short / parts == numbers, short.astype(np.int64) * (factor // parts), exact))
-
-
-def _one(item: Any, unit: str) -> int | None:
-    """One value in ns; None where it is no time."""
-    text = label(item).strip()
-    if len(text) > LONGEST:
-        return None
-    parts = _DURATION.findall(text)
+        return _scale_floats(numbers_of(distinct), factor)
     try:
-        if parts and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
-            return int(sum(Decimal(number) * LENGTHS[name] for number, name in parts[:9]))
-        if unit in UNITS and unit != "iso":
-            number = Decimal(text) * UNITS[unit]
-            return int(number.to_integral_value()) if abs(number) < 2**64 else None  # 1e999999 has too many digits
-        moment = datetime.fromisoformat(text) if unit == "iso" else datetime.strptime(text, unit)
-    except (ValueError, ArithmeticError, re.error):  # strptime makes an expression of the unit
+        decimals = distinct.cast(pa.decimal128(38, len(str(factor)) - 1))
+    except pa.ArrowInvalid:
         return None
-    since = (moment if moment.tzinfo else moment.replace(tzinfo=UTC)) - _EPOCH
-    return (since.days * 86_400 + since.seconds) * 10**9 + since.microseconds * 1_000
+    low, high = np.frombuffer(decimals.buffers()[1], np.int64).reshape(-1, 2)[: len(distinct)].T
+    return pa.array(low) if bool((high == low >> 63).all()) else None
 
 
-def resolution(values: Values, unit: str) -> int:
-    """How finely times are written, in ns: by the most digits behind the point among the first thousand."""
-    written = (_WRITTEN.search(text[-LONGEST:]) for text in Values(values.codes, values.distinct[:1000]).labels)
-    sizes = ((LENGTHS.get(found[2]) or UNITS.get(unit) or 10**9, found[1] or "") for found in written if found)
-    return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)
+def _convert(item: Any, unit: str) -> int | None:
+    """Converts a duration, a number or a time in a ``strptime`` format. Returns None for anything else."""
+    try:
+        is_number = isinstance(item, float) and UNITS.get(unit)
+        time = scale(item, unit) if is_number else _parse(label(item).strip(), unit)
+    except (ValueError, ArithmeticError, re.error):  # strptime compiles its format to a regular expression
+        return None
+    return time if time is not None and are_int64([time]) else None
+
+
+def _parse(text: str, unit: str) -> int | None:
+    if len(text) > MAX_LENGTH:
+        return None
+    if (parts := _DURATION.findall(text)) and re.fullmatch(r"(?:[0-9.]+\s*[a-zµμ]+\s*)+", text):
+        return int(sum(Decimal(number) * SUFFIXES[suffix] for number, suffix in parts[:9]))
+    if unit == "iso":
+        return None
+    if unit in UNITS:
+        number = Decimal(text) * UNITS[unit]
+        return int(number.to_integral_value()) if abs(number) < 2**64 else None  # 1e999999 has too many digits
+    time = datetime.strptime(text, unit)
+    return ((time if time.tzinfo else time.replace(tzinfo=UTC)) - _EPOCH) // timedelta(microseconds=1) * 1000

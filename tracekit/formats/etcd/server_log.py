@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
 
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, first_line, read_bytes
+from tracekit.formats.times import iso_time, scale
 from tracekit.trace.trace import TORN, SetAsides
 
 ID, NUMBER = "[0-9a-f]{1,16}", "[0-9]{1,18}"
@@ -161,12 +161,11 @@ def _append(steps: list[Step], step: Step) -> None:
 
 
 def _time(data: bytes, start: int, end: int) -> int | None:
-    """The first timestamp in a stretch, in ns: ISO 8601, or seconds since 1970."""
-    found = TIME.search(data, start, end)
-    text = found[1].decode() if found else ""
+    """Returns the first timestamp in a range of bytes, in ns. It is ISO 8601, or seconds since 1970."""
+    match = TIME.search(data, start, end)
+    text = match[1] if match else b""
     try:
-        moment = datetime.fromisoformat(text) if "T" in text else datetime.fromtimestamp(float(text), UTC)
-    except (ValueError, OverflowError, OSError):
+        time = iso_time(text) if b"T" in text else scale(float(text), "s")
+    except ValueError:
         return None
-    seconds = moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
-    return round(seconds * 1e6) * 1000 if 0 < seconds < 4e9 else None
+    return time if time is not None and 0 < time < 4 * 10**18 else None

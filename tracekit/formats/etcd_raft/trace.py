@@ -35,6 +35,7 @@ from tracekit.formats.text import (
     read_bytes,
     wrong_format,
 )
+from tracekit.formats.times import scale
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
@@ -258,7 +259,7 @@ def _is_texts(value: object) -> bool:
 def _nanoseconds(ts: object) -> int | None:
     if isinstance(ts, bool) or not isinstance(ts, int | float) or not 0 <= ts < 9e9:
         return None
-    return round(ts * 1e9)
+    return scale(ts, "s")
 
 
 FORMAT = Format(

@@ -28,6 +28,7 @@ from tracekit.formats.text import (
     read_block,
     wrong_format,
 )
+from tracekit.formats.times import scale
 from tracekit.formats.tracing.json_records import CUT, Records, read_records
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import combined, ordinals, roots
@@ -135,8 +136,7 @@ class _Log:
 
 
 def _nanoseconds(microseconds: Any) -> int:
-    whole, fraction = divmod(float(microseconds), 1)  # the product would lose digits of a time since 1970
-    time = int(whole) * 1000 + round(fraction * 1000)
+    time = scale(microseconds if type(microseconds) is int else float(microseconds), "us")
     if abs(time) >= NEVER // 2:
         raise OverflowError
     return time

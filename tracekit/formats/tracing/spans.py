@@ -20,6 +20,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.formats.text import Rejects, coded, constant, first_line, wrong_format
+from tracekit.formats.times import scale
 from tracekit.formats.tracing.attributes import Attributes
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
@@ -157,7 +158,7 @@ def times(values: Sequence[Any]) -> Int64:
 
 def microseconds(value: Any) -> int | None:
     """A time in microseconds as one in ns; None where it is none."""
-    return _time(value) * 1000 if isinstance(value, int | float | str) and value != "" else None
+    return scale(_time(value), "us") if isinstance(value, int | float | str) and value != "" else None
 
 
 def _time(value: Any) -> int:

@@ -113,7 +113,7 @@ def _find(lines: pa.Array, pattern: str) -> pa.Array:
 
 def _times(texts: pa.Array, unit: str) -> pa.Array:
     values = Values.of_texts(texts)
-    return pa.array(nanoseconds(values, unit), pa.int64()).take(pa.array(values.codes, mask=~values.present))
+    return nanoseconds(values, unit).take(pa.array(values.codes, mask=~values.present))
 
 
 def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) -> Trace:

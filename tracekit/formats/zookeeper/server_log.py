@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +11,7 @@ import numpy as np
 
 from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.times import iso_time
 from tracekit.formats.zookeeper.ensemble import SERVER, as_fragment
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
@@ -91,12 +91,9 @@ def _rows(data: bytes, rejects: Rejects) -> Iterator[dict[str, Any]]:
 
 
 def _time(text: str) -> int | None:
-    """The log names no time zone; UTC is assumed."""
-    found = re.search(TIME, text)
-    try:
-        return round(datetime.fromisoformat(found[0]).replace(tzinfo=UTC).timestamp() * 1000) * 10**6 if found else None
-    except ValueError:
-        return None
+    """Returns the line's time. The log has no time zone, so UTC is assumed."""
+    match = re.search(TIME, text)
+    return iso_time(match[0].encode()) if match else None
 
 
 FORMAT = Format(

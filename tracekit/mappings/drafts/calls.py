@@ -283,7 +283,8 @@ class _Calls:
     def in_ns(self, path: str, like: str = "") -> Any:
         """A column of times, in its own unit or in that of another column."""
         column = self.log.table.column(path)
-        return np.array(nanoseconds(column, self.log.units[like or path]), np.float64)[column.codes]
+        times = nanoseconds(column, self.log.units[like or path])
+        return times.to_numpy(zero_copy_only=False).astype(np.float64)[column.codes]
 
     @cached_property
     def statuses(self) -> list[str]:
