@@ -474,3 +474,17 @@ def test_an_expression_that_would_search_for_ever_does_not(tmp_path: Path) -> No
     mapping = f"[text]\npattern = '^(?<node>\\w+) (.|\\s)*done$'\n{event}"
     trace = read(tmp_path, "n1 all done\n" + f"n1 {'x ' * 50}\n" * 5, mapping)
     assert (len(trace), trace.set_aside.count) == (1, 5)
+
+
+@pytest.mark.parametrize(("log", "columns"), [
+    ("a,send,peers=b;c;d;e;f\nb,send,peers=a\n", '["node", "what", "note"]'),
+    ("a,send\tb\tc\td\na,send,x\nb,send,x\n", '["node", "what", "note"]'),
+    ('a,send,"b|c|d|e,\nf"\nb,send,x\n', '["node", "what", "note"]'),
+    ("node,what,b;c;d;e\na,send,1;2;3;4\nb,send,1\n", "[]"),
+    ("A title\nnode,what,b|c|d|e\na,send,1\nb,send,1\n", "[]"),
+    ("a;send;1,5\nb;send;2,5\n", '["node", "what", "note"]'),
+    ("node;what;note, or what\na;send;1,5\nb;send;2,5\n", "[]"),
+])  # fmt: skip
+def test_commas_are_the_delimiter_if_they_give_the_columns(tmp_path: Path, log: str, columns: str) -> None:
+    trace = read(tmp_path, log, f'[csv]\ncolumns = {columns}\n[event]\nprocess = "node"\nkind = "what"\n')
+    assert trace.processes == ("a", "b")

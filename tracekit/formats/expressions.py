@@ -14,7 +14,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import numbers_of
 
-LONGEST = 4000
+MAX_LENGTH = 4000
 _TOKEN = re.compile(
     r"\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]"  # an escaped character, a class: a bracket in them is none
     r"|\((?P<named>\?P?<(?P<name>[A-Za-z_]\w*)>)|\((?!\?)",
@@ -22,7 +22,7 @@ _TOKEN = re.compile(
 )
 _REPEATED = re.compile(r"(?:.*\))?(?:[*+]|\{\d)")
 """What repeats the atom before it, or a group that it may be in."""
-_MISSING = re.compile(r"\(\?<?[=!>]|\\[1-9]|[*+?}]\+")
+NOT_IN_RE2 = re.compile(r"\(\?<?[=!>]|\\[1-9]|[*+?}]\+")
 """What RE2 leaves out, for no engine that has it ends in linear time."""
 
 
@@ -70,7 +70,7 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
     TracekitError: TK203 where RE2 does not take it, or a group is missing.
     """
     groups: list[str] = []
-    count_all = unnamed and not any(token["name"] for token in _TOKEN.finditer(text[:LONGEST]))
+    count_all = unnamed and not any(token["name"] for token in _TOKEN.finditer(text[:MAX_LENGTH]))
 
     def group(token: re.Match[str]) -> str:
         if token[0][0] != "(":
@@ -80,17 +80,15 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
         groups.append(token["name"] or f"_{len(groups)}")
         return f"(?P<{groups[-1]}>"
 
-    written = _TOKEN.sub(group, text[:LONGEST])
+    written = _TOKEN.sub(group, text[:MAX_LENGTH])
     if count_all and not groups:
         groups, written = ["_0"], f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))
-    problem = f"longer than {LONGEST} characters" if len(text) > LONGEST else _problem(expression)
+    problem = f"longer than {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
     if problem:
-        missing = _MISSING.search(text)
-        raise TracekitError(
-            "TK203", "the regular expression cannot be used", at=at, found=text[:200], want=problem,
-            help=f"{missing[0]} is left out of RE2, which answers in linear time; say it without" if missing else None,
-        )  # fmt: skip
+        missing = NOT_IN_RE2.search(text)
+        advice = f"{missing[0]} is left out of RE2, which answers in linear time; say it without" if missing else None
+        raise unusable(text, at, problem, advice)
     lacking = [name for name in wanted if name not in groups]
     if lacking:
         raise TracekitError(
@@ -100,7 +98,13 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
     return expression
 
 
-def _problem(expression: Expression) -> str:
+def unusable(text: str, at: str, problem: str, help: str | None = None) -> TracekitError:
+    """Returns error TK203 for an expression that cannot be compiled."""
+    summary = "the regular expression cannot be used"
+    return TracekitError("TK203", summary, at=at, found=text[:200], want=problem, help=help)
+
+
+def re2_problem(expression: Expression) -> str:
     """Why RE2 does not take it; empty where it does."""
     if len(set(expression.groups)) < len(expression.groups):
         return "each name for one group only"

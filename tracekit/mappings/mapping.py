@@ -10,14 +10,16 @@ import json
 import re
 import tomllib
 from collections.abc import Iterator, Mapping
-from dataclasses import field
+from dataclasses import field, replace
 from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError, nearest
-from tracekit.formats.expressions import Expression, compile_expression
+from tracekit.formats.edn import MAX_DEPTH
 from tracekit.formats.times import UNITS
+from tracekit.formats.values import too_deep
+from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
 from tracekit.trace.schema import REQUIRED
@@ -57,7 +59,7 @@ class Source:
     columns: tuple[str, ...] = ()
     members: tuple[str, ...] = ()
     constant: Any = None
-    pattern: Expression | None = None
+    pattern: Pattern | None = None
     base: int | None = None
     bits: tuple[int, int] | None = None
     values: Mapping[str, Any] | None = None
@@ -93,7 +95,7 @@ class Filter:
     """
 
     keep: bool
-    expression: Expression | None = None
+    expression: Pattern | None = None
     column: str = ""
     wanted: tuple[str, ...] = ()
 
@@ -114,14 +116,15 @@ class Layout:
     """
 
     kind: str
-    pattern: Expression | None = None
-    ignore_rest: Expression | None = None
+    pattern: Pattern | None = None
+    ignore_rest: Pattern | None = None
     delimiter: str = ""
     columns: tuple[str, ...] = ()
     absent: frozenset[str] = frozenset()
     filters: tuple[Filter, ...] = ()
     encoding: str = ""
     templates: Mapping[str, tuple[Template, ...]] = field(default_factory=dict)
+    keep_colours: bool = False
 
     @property
     def slots(self) -> set[str]:
@@ -174,10 +177,16 @@ def load_mapping(path: Path) -> MappingFile:
 def parse_mapping(text: str, path: Path) -> MappingFile:
     """A mapping from its text; `path` is what errors name. Raises TracekitError as `load_mapping`."""
     try:
-        raw = json.loads(json.dumps(tomllib.loads(text), default=str))
-    except (tomllib.TOMLDecodeError, RecursionError) as error:
+        as_json = json.dumps(tomllib.loads(text), default=str)
+    except ValueError as error:
         raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
-    return _Parser(path, text.splitlines()).mapping(raw)
+    except RecursionError:
+        as_json = None
+    if as_json is None or too_deep(as_json):
+        raise TracekitError(
+            "TK204", "the mapping is nested too deeply", at=str(path), want=f"at most {MAX_DEPTH} levels"
+        )
+    return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
 
 
 def at(path: Path, line: int, text: str) -> str:
@@ -190,6 +199,11 @@ class _Parser:
 
     def __init__(self, path: Path, lines: list[str]) -> None:
         self.path, self.lines = path, lines
+        self.keep_colours = False
+
+    def pattern(self, text: str, at: str, *, unnamed: bool = False) -> Pattern:
+        self.keep_colours |= mentions_escape(text)
+        return compile_pattern(text, at, unnamed=unnamed)
 
     def place(self, key: str) -> tuple[int, str]:
         """The line on which a key is given a value, and what stands there; 0 where that is not found."""
@@ -238,8 +252,9 @@ class _Parser:
         one = raw.get("one_recorder", False)
         if not isinstance(one, bool):
             raise self.wrong("one_recorder", one, "true or false")
+        layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
         return MappingFile(
-            self.path, self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {}),
+            self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
             Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one,
         )  # fmt: skip
 
@@ -286,13 +301,13 @@ class _Parser:
         if text is not None:
             if not isinstance(text, dict) or not isinstance(text.get("pattern"), str):
                 raise self.wrong("text", text, "[text] with a pattern")
-            pattern = compile_expression(text["pattern"], (), self.at("pattern"))
+            pattern = self.pattern(text["pattern"], self.at("pattern"))
             if not pattern.groups:
                 raise self.wrong("pattern", text["pattern"], "named groups, (?<name>...): they are the columns")
             ignore = text.get("ignore")
             if not isinstance(ignore, str | None):
                 raise self.wrong("ignore", ignore, "a regular expression")
-            rest = None if ignore is None else compile_expression(ignore, (), self.at("ignore"))
+            rest = None if ignore is None else self.pattern(ignore, self.at("ignore"))
             return Layout("text", pattern=pattern, ignore_rest=rest, **shared)
         if csv is None:
             return Layout("jsonl", **shared)
@@ -324,7 +339,7 @@ class _Parser:
         """An expression over whole lines, or columns with their texts."""
         found = raw.get(key, {})
         if isinstance(found, str):
-            yield Filter(key == "only", expression=compile_expression(found, (), self.at(key)))
+            yield Filter(key == "only", expression=self.pattern(found, self.at(key)))
         elif isinstance(found, dict):
             for column, wanted in found.items():
                 yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
@@ -363,7 +378,7 @@ class _Parser:
         pattern, place = value.get("pattern"), at(self.path, number, text)
         return Source(
             target, number, text, columns=columns, members=members, constant=value.get("constant"),
-            pattern=None if pattern is None else compile_expression(str(pattern), (), place, unnamed=True),
+            pattern=None if pattern is None else self.pattern(str(pattern), place, unnamed=True),
             base=self.number(target, value.get("base"), 2, 36), bits=self.bits(target, value.get("bits")),
             values=values, default=value.get("default"), keep=bool(value.get("keep")),
             when=self.condition(target, when), unless=self.condition(target, value.get("unless", {})),

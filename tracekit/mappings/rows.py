@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.threads import parallel_map
+from tracekit.formats.expressions import Expression
 from tracekit.formats.text import Rejects, split_lines, strip_colours
 from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.mapping import Layout
@@ -235,7 +236,8 @@ def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], re
 
     paths: of the columns that will be asked for; all others cost more.
     """
-    lines, texts = split_lines(strip_colours(data), keep_ends=layout.kind == "jsonl")
+    keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
+    lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
     for kept in layout.filters:
         if kept.expression is not None:
             lines, texts = _only(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
@@ -355,7 +357,8 @@ def _members(text: str, place: int) -> list[tuple[int, int]]:
 
 def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
     assert layout.pattern is not None, "text has a pattern"
-    found = _by_slices(layout.pattern.extract, texts)
+    parallel = isinstance(layout.pattern, Expression)  # backtracking has one time limit for the whole log
+    found = _by_slices(layout.pattern.extract, texts) if parallel else layout.pattern.extract(texts)
     matched = numbers_of(found.is_valid())
     others = ~matched & ~_matching(texts, r"^\s*$")
     if layout.ignore_rest is not None:
@@ -407,7 +410,7 @@ def _csv(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], re
     lines, texts = lines[filled], texts.filter(pa.array(filled))
     written = texts.to_pylist()
     begin = 0 if layout.columns else _header(written, layout, paths)
-    delimiter = layout.delimiter or max(DELIMITERS, key=written[begin].count) if written else ","
+    delimiter = _delimiter(written[begin : begin + TITLE], layout, paths) if written else ","
     refused = {0: "\ufffd", 13: " "}  # csv takes neither NUL nor a carriage return within a line
     rows = csv.reader(
         (f"{line.translate(refused)}\n" for line in written[begin:]), delimiter=delimiter, skipinitialspace=True
@@ -422,6 +425,28 @@ def _csv(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], re
     return Table(lines[places], texts.take(pa.array(places)), columns)
 
 
+def _delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> str:
+    """Returns the mapping's delimiter, or else the one that is most frequent in the first line.
+
+    Commas take precedence if they give the columns that the mapping names: a cell may be full of semicolons.
+    """
+    frequent = layout.delimiter or max(DELIMITERS, key=lines[0].count)
+    if layout.delimiter or frequent == ",":
+        return frequent
+    wanted = {_folded(name) for path in paths for name in (path, *(name for name, _ in _steps(path)[:1]))} - {""}
+
+    def fit(delimiter: str) -> int:
+        try:
+            rows = list(csv.reader(lines if layout.columns else lines[:1], delimiter=delimiter, skipinitialspace=True))
+        except csv.Error:
+            return 0
+        if layout.columns:
+            return sum(len(row) == len(layout.columns) for row in rows)
+        return len(wanted & set(map(_folded, rows[0])))
+
+    return "," if fit(",") >= max(fit(frequent), 1) else frequent
+
+
 def _folded(name: str) -> str:
     """A column's name without what people and spreadsheets change: ``Start Ms`` is start_ms."""
     return re.sub(r"[\W_]+", "", name).lower()
@@ -431,7 +456,7 @@ def _header(written: list[str], layout: Layout, paths: Sequence[str]) -> int:
     """The line with the columns' names, which may stand below a title."""
     wanted = {_folded(path) for path in paths}
     for place, line in enumerate(written[:TITLE]):
-        cells = line.split(layout.delimiter or max(DELIMITERS, key=line.count))
+        cells = line.split(_delimiter([line], layout, paths))
         if len(wanted & {_folded(cell) for cell in cells}) * 2 > len(wanted):
             return place
     return 0

@@ -152,7 +152,7 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
     text = metadata.get("tracekit.processes", "[]")
     try:
         processes = json.loads(text)
-    except ValueError:
+    except (ValueError, RecursionError):
         processes = None
     if (
         not isinstance(processes, list)
@@ -177,8 +177,10 @@ def _set_aside(metadata: dict[str, str]) -> SetAsides:
     try:
         raw = json.loads(text)
         first = tuple(SetAside(**entry) for entry in raw["first"])
+        if not all(isinstance(value, str | None) for entry in raw["first"] for value in entry.values()):
+            raise TypeError
         return SetAsides({str(k): int(v) for k, v in raw["counts"].items()}, first)
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except (ValueError, KeyError, TypeError, AttributeError, OverflowError, RecursionError):
         return SetAsides.of([SetAside("metadata tracekit.set_aside", "the entry cannot be read", text[:120])])
 
 

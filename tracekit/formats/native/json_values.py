@@ -92,7 +92,7 @@ class Values:
         found = _found(values, kinds) if want is None else None
         if found is not None:
             return found, False
-        return pa.array([None if v is None else json_text(v) for v in values], pa.string()), True
+        return pa.array(self._fitting(values, _json_unless_too_deep), pa.string()), True
 
     def _fitting(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
         fitted = [None if v is None else fit(v) for v in values]
@@ -189,6 +189,21 @@ def _fit(value: Any, want: str) -> Any:
     if want == "float64":
         return float(value) if kind in (int, float) else NOT_FINITE.get(value) if kind is str else None
     return value if kind is {"bool": bool, "string": str}[want] else None
+
+
+def _json_unless_too_deep(value: Any) -> str | None:
+    try:
+        return json_text(value)
+    except RecursionError:
+        return None
+
+
+def quote(value: Any) -> str:
+    """Returns a skipped value as a message shows it."""
+    try:
+        return str(value)
+    except RecursionError:
+        return "a value that is nested too deeply"
 
 
 def _in_range(values: Iterable[Any]) -> bool:

@@ -15,9 +15,11 @@ from typing import Any
 import numpy as np
 import orjson
 
+from tracekit.errors import TracekitError
+from tracekit.formats.edn import MAX_DEPTH
 from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
-from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want
+from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
 from tracekit.formats.native.log_metadata import Metadata
 from tracekit.formats.text import (
     Rejects,
@@ -29,6 +31,7 @@ from tracekit.formats.text import (
     read_bytes,
     wrong_format,
 )
+from tracekit.formats.values import too_deep
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import as_log
@@ -43,6 +46,7 @@ BATCH = 1 << 11
 MOST = 1000
 """Different fields that a file may have; the fields of more are set aside."""
 DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
+HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
 LARGE = re.compile(rb"\d{20}")
 """Numbers that may not fit into 64 bits, which the fast parser rounds."""
 
@@ -118,6 +122,11 @@ class _Log:
         for number, (row, line) in enumerate(zip(rows, lines, strict=True), first):
             if row is None and not line.strip():
                 continue
+            if (_declares(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
+                raise TracekitError(
+                    "TK107", "the metadata is nested too deeply", at=f"{self.path}, line {number}",
+                    want=f"at most {MAX_DEPTH} levels",
+                )  # fmt: skip
             if type(row) is not dict:
                 self._settle_torn({})
                 self.torn = number, line
@@ -167,10 +176,10 @@ class _Log:
             return None
 
         def bad(row: int, value: Any) -> None:
-            self.rejects.add(self.lines[row], f"{name}: no {shown}", str(value), name)
+            self.rejects.add(self.lines[row], f"{name}: no {shown}", quote(value), name)
 
         want = self.metadata.columns.get(name) or TYPES.get(name) or _type(name)
-        shown = want if isinstance(want, str) else "list of micro-operations"
+        shown = want if isinstance(want, str) else "list of micro-operations" if want else "usable value"
         field: Values | Objects | Clocks
         if name == "vclock":
             field, shown = Clocks(bad), "vector clock"
@@ -185,7 +194,7 @@ class _Log:
     def _too_many(self, name: str, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
         for row, number in zip(rows, numbers, strict=True):
             if row.get(name) is not None:
-                self.rejects.add(number, f"more than {MOST} different fields", str(row[name]), name)
+                self.rejects.add(number, f"more than {MOST} different fields", quote(row[name]), name)
 
     def trace(self) -> Trace:
         """All events as a trace."""
@@ -263,7 +272,7 @@ def _object(line: bytes) -> dict[str, Any] | None:
         row = orjson.loads(line)
         if LARGE.search(line):
             row = json.loads(line)
-    except ValueError:
+    except (ValueError, RecursionError):
         return None
     return row if isinstance(row, dict) else None
 

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
-from tracekit.formats.native.json_values import TRANSACTION, Objects, Values
+from tracekit.formats.native.json_values import TRANSACTION, Objects, Values, quote
 from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
@@ -66,7 +66,7 @@ def read(path: Path) -> list[Trace]:
     for name, cells in zip(table.column_names, table.columns, strict=True):
 
         def bad(row: int, value: Any, name: str = name) -> None:
-            rejects.add(int(lines[row]), f"{name}: a value of another type", str(value), name)
+            rejects.add(int(lines[row]), f"{name}: a value of another type", quote(value), name)
 
         if name == "vclock":
             clocks = Clocks(bad)

@@ -1,0 +1,243 @@
+r"""The regular expressions in a user's mapping: Python's syntax, matched by RE2 wherever that is possible.
+
+RE2 takes linear time and works on whole columns, but it lacks some of Python's features and reads others differently:
+to RE2, ``a{,8}`` is five literal characters. So a pattern is parsed by Python's own parser, and written out again in a
+form that has only one meaning:
+
+    (?x) (?<id> \d{,8} ) \Z        becomes        (?m)(?P<id>[\d]{0,8})\z
+
+If RE2 cannot match the result, as with look-around, a backtracking engine does, under a time limit. A pattern that
+only RE2 understands, such as ``\pL`` or ``[[:alpha:]]``, goes to RE2 unchanged.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+import time
+import warnings
+from re import _constants as op  # type: ignore[attr-defined]
+from re import _parser  # type: ignore[attr-defined]  # the only way to learn how Python reads a pattern
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import shorten
+from tracekit.errors import TracekitError
+from tracekit.formats.expressions import MAX_LENGTH, NOT_IN_RE2, Expression, compile_expression, re2_problem, unusable
+
+TIME_LIMIT_S = 5.0
+"""The processor time that backtracking may spend on one string."""
+SECONDS_PER_STRING, SECONDS_PER_CHARACTER = 5e-5, 1e-6
+"""A whole column gets `TIME_LIMIT_S` plus these allowances, which are over ten times what a typical pattern needs."""
+MAX_UNROLLED = 100_000
+"""The backtracking engine compiles ``x{n}`` to n copies of x. This bounds the size of the result."""
+
+_CLASS = r"\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\\n])*\]"
+_SYNTAX = re.compile(rf"\\.|(?P<set>{_CLASS})|(?P<named>\(\?<(?=[A-Za-z_]))|(?P<flags>\(\?[a-zL]+[-:)])", re.DOTALL)
+_ESCAPE_CHARACTER = re.compile(r"\x1b|\\(?:x1[bB]|x\{0*1[bB]\}|u001[bB]|033)")
+_ANCHORS = {
+    op.AT_BEGINNING: "^", op.AT_END: "$", op.AT_BEGINNING_STRING: r"\A", op.AT_BOUNDARY: r"\b",
+    op.AT_NON_BOUNDARY: r"\B",
+}  # fmt: skip
+_CATEGORIES = {
+    op.CATEGORY_DIGIT: r"\d", op.CATEGORY_NOT_DIGIT: r"\D", op.CATEGORY_WORD: r"\w", op.CATEGORY_NOT_WORD: r"\W",
+    op.CATEGORY_SPACE: r"\t-\r ", op.CATEGORY_NOT_SPACE: "\\x00-\\x08\\x0e-\\x1f!-\U0010ffff",  # RE2's \s lacks \v
+}  # fmt: skip
+_REPEATS = {op.MAX_REPEAT: "", op.MIN_REPEAT: "?", op.POSSESSIVE_REPEAT: "+"}
+_FLAGS = {re.IGNORECASE: "i", re.MULTILINE: "m", re.DOTALL: "s"}
+
+
+@immutable_value
+class Backtracking:
+    """A pattern that RE2 cannot match. It offers the same methods as `Expression`.
+
+    Attributes
+    ----------
+    groups: the names of the groups whose matches are returned.
+    numbers: the numbers of those groups in `compiled`.
+    at: where the pattern is in the mapping, for errors.
+    """
+
+    compiled: Any
+    groups: tuple[str, ...]
+    numbers: tuple[int, ...]
+    at: str
+
+    def found_in(self, texts: pa.Array) -> Bool:
+        """Returns which strings contain a match. Raises TracekitError TK203 if time runs out."""
+        return np.array([groups is not None for groups in self._search(texts)], np.bool_)
+
+    def extract(self, texts: pa.Array) -> pa.StructArray:
+        """Returns the groups of each string's first match, or null. Raises TracekitError TK203 if time runs out."""
+        return pa.array(self._search(texts), pa.struct([(name, texts.type) for name in self.groups]))
+
+    def _search(self, texts: pa.Array) -> list[tuple[str, ...] | None]:
+        budget = TIME_LIMIT_S + len(texts) * SECONDS_PER_STRING + texts.nbytes * SECONDS_PER_CHARACTER
+        deadline = time.process_time() + budget
+        results: list[tuple[str, ...] | None] = []
+        for text in texts.to_pylist():
+            timeout = min(TIME_LIMIT_S, max(deadline - time.process_time(), 0))
+            try:
+                match = None if text is None else self.compiled.search(text, timeout=timeout)
+            except (TimeoutError, MemoryError):
+                raise TracekitError(
+                    "TK203", "the regular expression takes too long", at=self.at, found=shorten(text),
+                    help="it needs backtracking, which ran out of time on this text. Anchor it with ^, and avoid "
+                    "nested repetitions such as (a+)+, or write it without look-around and back-references",
+                ) from None  # fmt: skip
+            results.append(match and tuple([match[number] or "" for number in self.numbers]))
+        return results
+
+
+Pattern = Expression | Backtracking
+
+
+def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
+    """Compiles a pattern of a mapping. ``^`` and ``$`` match at line breaks, and ``(?<name>...)`` names a group.
+
+    unnamed: if no group has a name, return the unnamed groups, or the whole match if there are none.
+
+    Raises
+    ------
+    TracekitError: TK203 if the pattern is invalid or too large.
+    """
+    if len(text) > MAX_LENGTH or _has_posix_class(text):
+        return compile_expression(text, (), at, unnamed=unnamed)
+    try:
+        tree = _parse(text)
+    except (re.error, ValueError, OverflowError, RecursionError) as error:
+        if NOT_IN_RE2.search(text) and not re.search(r"\\[pPQz]|\\x\{", text):
+            raise unusable(text, at, str(error)) from None  # RE2 would complain about the wrong part
+        return compile_expression(text, (), at, unnamed=unnamed)
+    names = {number: name for name, number in tree.state.groupdict.items()}
+    if unnamed and not names:
+        names = {number: f"_{number - 1}" for number in range(1, tree.state.groups)} or {0: "_0"}
+    try:
+        return _for_re2(tree, names) or _for_backtracking(tree, names, at)
+    except (ValueError, RecursionError) as error:
+        raise unusable(text, at, str(error)) from None
+
+
+def mentions_escape(text: str) -> bool:
+    """Whether a pattern names the character ESC, and so expects a log's colour codes to be left in place."""
+    return _ESCAPE_CHARACTER.search(text) is not None
+
+
+def _has_posix_class(text: str) -> bool:
+    """Python would read ``[[:alpha:]]`` as a set of six characters followed by a bracket, which nobody means."""
+    return any(re.search(r".\[:\^?\w+:\]", token["set"]) for token in _SYNTAX.finditer(text) if token["set"])
+
+
+def _parse(text: str) -> Any:
+    def for_python(token: re.Match[str]) -> str:
+        return "(?P<" if token["named"] else token[0].replace("L", "a") if token["flags"] else token[0]
+
+    with warnings.catch_warnings(action="ignore"):  # about sets such as [[a], which a later Python may read differently
+        return _parser.parse(_SYNTAX.sub(for_python, text), re.MULTILINE | re.ASCII)
+
+
+def _for_re2(tree: Any, names: dict[int, str]) -> Expression | None:
+    writer = _Writer({number: f"?P<{name}>" for number, name in names.items()}, other_groups="?:", end=r"\z")
+    text = writer.pattern(tree)
+    expression = Expression(f"(?P<{names[0]}>{text})" if 0 in names else text, tuple(names.values()))
+    return None if re2_problem(expression) else expression
+
+
+def _for_backtracking(tree: Any, names: dict[int, str], at: str) -> Backtracking:
+    import regex
+
+    writer = _Writer({}, other_groups="", end=r"\Z")
+    text = writer.pattern(tree)
+    if writer.unrolled > MAX_UNROLLED:
+        raise ValueError("smaller counts in {...}")
+    try:
+        return Backtracking(regex.compile(text, regex.ASCII), tuple(names.values()), tuple(names), at)
+    except regex.error as error:
+        raise ValueError(str(error)) from None
+
+
+class _Writer:
+    """Writes out a tree from Python's parser.
+
+    Parameters
+    ----------
+    groups: what follows the opening parenthesis of a group, by its number. `other_groups` applies to the rest.
+    end: how the engine spells the end of the string.
+    """
+
+    def __init__(self, groups: dict[int, str], other_groups: str, end: str) -> None:
+        self.groups, self.other_groups = groups, other_groups
+        self.anchors = _ANCHORS | {op.AT_END_STRING: end}
+        self.unrolled = 0
+
+    def pattern(self, tree: Any) -> str:
+        return f"(?{_flags(tree.state.flags)}){self.sequence(tree)}"
+
+    def sequence(self, nodes: Any) -> str:
+        self.unrolled += len(nodes)
+        return "".join(self.node(kind, argument) for kind, argument in nodes)
+
+    def node(self, kind: Any, argument: Any) -> str:
+        if kind in _REPEATS:
+            return self.repeat(*argument) + _REPEATS[kind]
+        match kind, argument:
+            case op.LITERAL, _:
+                return _character(argument)
+            case op.NOT_LITERAL, _:
+                return f"[^{_character(argument)}]"
+            case op.IN, _:
+                return f"[{''.join(_set_member(*member) for member in argument)}]"
+            case op.ANY, _:
+                return "."
+            case op.AT, _:
+                return self.anchors[argument]
+            case op.BRANCH, (_, branches):
+                return f"(?:{'|'.join(map(self.sequence, branches))})"
+            case op.SUBPATTERN, (None, added, removed, body):
+                return f"(?{_flags(added)}{'-' if _flags(removed) else ''}{_flags(removed)}:{self.sequence(body)})"
+            case op.SUBPATTERN, (number, _, _, body):
+                return f"({self.groups.get(number, self.other_groups)}{self.sequence(body)})"
+        return self.backtracking_node(kind, argument)
+
+    def backtracking_node(self, kind: Any, argument: Any) -> str:
+        """Writes the constructs that RE2 rejects."""
+        match kind, argument:
+            case op.ASSERT | op.ASSERT_NOT, (direction, body):
+                return f"(?{'<' if direction < 0 else ''}{'=' if kind is op.ASSERT else '!'}{self.sequence(body)})"
+            case op.ATOMIC_GROUP, body:
+                return f"(?>{self.sequence(body)})"
+            case op.GROUPREF, number:
+                return rf"\g<{number}>"
+            case op.GROUPREF_EXISTS, (number, then, otherwise):
+                return f"(?({number}){self.sequence(then)}|{self.sequence(otherwise or ())})"
+            case op.FAILURE, _:
+                return "(?!)"
+        raise ValueError(f"a pattern without {kind}")
+
+    def repeat(self, least: int, most: int, body: Any) -> str:
+        before = self.unrolled
+        text = self.sequence(body)
+        self.unrolled += (self.unrolled - before) * max(least - 1, 0)
+        counts = f"{{{least},{'' if most == op.MAXREPEAT else most}}}"
+        is_atom = len(body) == 1 and body[0][0] in (op.LITERAL, op.NOT_LITERAL, op.IN, op.ANY, op.SUBPATTERN)
+        return f"{text}{counts}" if is_atom else f"(?:{text}){counts}"
+
+
+def _set_member(kind: Any, argument: Any) -> str:
+    if kind is op.RANGE:
+        low, high = argument
+        # A set that covers the bytes 0x80 to 0xff means every character outside of ASCII.
+        return f"{_character(low)}-{_character(sys.maxunicode if low <= 0x80 and high == 0xFF else high)}"
+    return "^" if kind is op.NEGATE else _CATEGORIES[argument] if kind is op.CATEGORY else _character(argument)
+
+
+def _character(code: int) -> str:
+    return chr(code) if code > 0x7F or chr(code).isalnum() else rf"\x{code:02x}"
+
+
+def _flags(flags: int) -> str:
+    return "".join(letter for flag, letter in _FLAGS.items() if flags & flag)
