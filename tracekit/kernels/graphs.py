@@ -52,12 +52,12 @@ def topological_order(first: Array, head: Array, hint: Array, order_out: Array) 
 
 @kernel
 def components(first: Array, head: Array, component_out: Array) -> None:
-    """For each node one node of its strongly connected component (Tarjan 1972, without recursion). O(n + e)."""
+    """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without recursion). O(n + e)."""
     n = len(component_out)
     number, low, cursor = np.full(n, -1, np.int64), np.zeros(n, np.int64), first.copy()
     calls, stack = np.empty(n, np.int64), np.empty(n, np.int64)
     component_out[:] = -1
-    visited = height = 0
+    visited = height = finished = 0
     for root in range(n):
         calls[0], depth = root, int(number[root] < 0)
         while depth > 0:
@@ -68,9 +68,11 @@ def components(first: Array, head: Array, component_out: Array) -> None:
                 visited, height = visited + 1, height + 1
             if cursor[node] == first[node + 1]:
                 depth -= 1
-                while low[node] == number[node] and component_out[node] < 0:
-                    height -= 1
-                    component_out[stack[height]] = node
+                if low[node] == number[node]:
+                    while component_out[node] < 0:
+                        height -= 1
+                        component_out[stack[height]] = finished
+                    finished += 1
             elif number[head[cursor[node]]] < 0:
                 calls[depth] = head[cursor[node]]
                 depth += 1

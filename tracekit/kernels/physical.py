@@ -30,3 +30,16 @@ def lower_hull(x: Int64, y: Int64, kept_out: Bool) -> None:
         size += 1
     for k in range(size):
         kept_out[hull[k]] = True
+
+
+@kernel
+def propagate_max(receive: Int64, sent: Int64, before_send: Int64, previous: Int64, latest_out: Int64) -> None:
+    """Computes the largest value that messages have carried to each receive. O(messages).
+
+    The inputs have one entry per message, causes first: its receive, the value that it carries, the sender's last
+    receive before the send, and the receiver's previous receive; -1 if there is none.
+    latest_out: shape (receives + 1,), filled with the smallest value on entry. Index -1 reads its spare last entry.
+    """
+    for message in range(len(receive)):
+        inherited = max(latest_out[before_send[message]], latest_out[previous[message]])
+        latest_out[receive[message]] = max(latest_out[receive[message]], inherited, sent[message])

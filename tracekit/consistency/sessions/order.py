@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from enum import IntEnum
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -275,41 +274,44 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     chosen = constraints.in_cycles(place)
     if not len(chosen):
         return 0, []
-    begins, leads, nodes = _renumbered(constraints.start[chosen], constraints.end[chosen], len(place))
-    order = order_by(begins)
-    firsts = np.zeros(nodes + 1, np.int32)
-    np.cumsum(np.bincount(begins, minlength=nodes), out=firsts[1:])
-    targets = leads[order].astype(np.int32)
-    module = kernels("arbitration", work=nodes + len(order))
-    component = np.empty(nodes, np.int32)
-    count = module.components(firsts, targets, component)
-    sizes = np.bincount(component, minlength=count)
-    knotted = np.flatnonzero(sizes > 1)
-    members = np.flatnonzero(sizes[component] > 1)
-    members = members[order_by(component[members])]
-    last = np.cumsum(sizes[knotted])
-    found = []
-    for knot, end in list(zip(knotted.tolist(), last.tolist(), strict=True))[:most]:
-        size = int(sizes[knot])
-        seeds = members[end - size : end]
-        seeds = seeds[:: max(1, size // (SEEDS if size <= SMALL else 3))]
-        found.append(chosen[order[_shortest(module, firsts, targets, component, seeds, size)]])
-    return len(knotted), found
+    tail, head, nodes = _renumbered(constraints.start[chosen], constraints.end[chosen], len(place))
+    by_tail = order_by(tail)
+    chosen, tail, head = chosen[by_tail], tail[by_tail], head[by_tail]
+    component = np.empty(nodes, np.int64)
+    kernels("graphs", work=nodes + len(tail)).components(_first_edges(tail, nodes), head, component)
+    cyclic = np.flatnonzero(np.bincount(component) > 1)
+    inner = np.flatnonzero(component[tail] == component[head])
+    inner = inner[order_by(component[tail[inner]])]
+    low, high = (np.searchsorted(component[tail[inner]], cyclic[:most], side) for side in ("left", "right"))
+    edge_sets = [inner[begin:end] for begin, end in zip(low.tolist(), high.tolist(), strict=True)]
+    return len(cyclic), [chosen[edges[_short_cycle(tail[edges], head[edges])]] for edges in edge_sets]
 
 
-def _renumbered(start: Int32, end: Int32, entries: int) -> tuple[Int32, Int32, int]:
+def _renumbered(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int]:
     """The ends of edges as numbers of only those nodes that have any, and how many these are."""
     used = np.zeros(2 * entries, np.bool_)  # a gatherer stands beside an entry, so there are no more
     used[start] = True
     used[end] = True
-    number = np.cumsum(used, dtype=np.int32) - 1
+    number = np.cumsum(used) - 1
     return number[start], number[end], int(number[-1]) + 1
 
 
-def _shortest(module: Any, firsts: Int32, targets: Int32, component: Int32, seeds: Int64, size: int) -> Int32:
-    best = cycle = np.empty(size, np.int32)
-    for seed in seeds.tolist():
-        length = module.shortest_cycle(firsts, targets, component, cycle, seed)
-        if length < len(best) or best is cycle:
-            best = cycle[:length].copy()
-    return best
+def _first_edges(tail: Int64, nodes: int) -> Int64:
+    """Shape (nodes + 1,): where the edges of each node begin, among edges that are sorted by their tail."""
+    return np.append(0, np.cumsum(np.bincount(tail, minlength=nodes)))
+
+
+def _short_cycle(tail: Int64, head: Int64) -> Int64:
+    """The edges of a short cycle in one strongly connected component, whose edges are sorted by their tail."""
+    members, tail = factorize(tail)
+    head, size = np.searchsorted(members, head), len(members)
+    seeds = range(0, size, max(1, size // (SEEDS if size <= SMALL else 3)))
+    first, counts = _first_edges(tail, size + 1), np.ones(len(head), np.bool_)
+    run = kernels("graphs", work=len(seeds) * len(head))
+    path, length, candidates = np.empty(size + 1, np.int64), np.empty(1, np.int64), []
+    for seed in seeds:
+        # Edges into the seed go to an extra node instead, which turns a cycle through the seed into a path.
+        redirected = np.where(head == seed, size, head)
+        run.shortest_paths(first, redirected, counts, np.array([[seed, size]]), 0, path, length)
+        candidates.append(path[: length[0]][::-1].copy())
+    return min(candidates, key=len)
