@@ -129,7 +129,7 @@ class Execution:
     @cached_property
     def operations(self) -> Operations:
         """What clients invoked and what they were answered."""
-        return operations_of(self.trace, self.program_order)
+        return operations_of(self.trace, self.program_order, lambda: self.happens_before, self.options.skew_ns)
 
     @property
     def topics(self) -> frozenset[str]:

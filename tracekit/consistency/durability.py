@@ -14,14 +14,16 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import isin, order_by, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.consistency.cells import Cells, alone, cells_of
 from tracekit.consistency.doubts import client_check
 from tracekit.consistency.findings import Broken, broken_by
-from tracekit.consistency.history import either, history_of
+from tracekit.consistency.history import GIVE_SKEW, either, history_of
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, UNANSWERED
+from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column
 
@@ -71,20 +73,43 @@ def _final_reads(cells: Cells, final: Column | None) -> tuple[list[Broken], Chec
     a, calls, broken, compared = cells.actions, cells.calls, list[Broken](), 0
     reads = isin(calls.function, [n for n, f in enumerate(calls.functions) if f == "read"])
     last = reads if final is None else reads & final.present[history.operations.completion[a.operation]]
+    wrong, unproven = _sum if history.model.name == "counter" else _elements, False
     for key in unique(cells.key[last]).tolist():
         part = alone(cells, key)
         chosen = np.flatnonzero(last[cells.key == key])
         if final is None:
             chosen = chosen[order_by(part.actions.start[chosen])][-1:]
         compared += len(chosen)
-        wrong = _sum if history.model.name == "counter" else _elements
-        broken += [found for read in chosen.tolist() if (found := wrong(part, read)) is not None]
+        for read in chosen.tolist():
+            if (found := wrong(_allow_for_skew(part, read), read)) is not None:
+                broken.append(found)
+            elif history.skew is None:
+                unproven = unproven or wrong(part, read) is not None
     which = "the one that began last" if final is None else "those that the recording calls final"
+    reasons = []
+    if not compared:
+        why = "no read was answered in the end: read once more when everything has arrived"
+        reasons.append(Statement(Why.NOT_SETTLED, why))
+    if unproven:
+        why = f"{history.operations.real_time.text}: a final read may have begun before the update that it misses"
+        reasons.append(Statement(Why.CLOCKS_DIFFER, why))
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
-        reasons=() if compared else ("no read was answered in the end: read once more when everything has arrived",),
+        reasons=tuple(reasons),
+        tried=(GIVE_SKEW,) if unproven else (),
         rests_on=(f"final reads: {which}",),
     )
+
+
+def _allow_for_skew(cells: Cells, entry: int) -> Cells:
+    """Widens the operations of all other clients by the skew, so that they can be compared with one operation."""
+    a, skew, process = cells.actions, cells.history.skew, cells.history.operations.process
+    if skew == 0:
+        return cells
+    own = process[a.operation] == process[a.operation[entry]]
+    start = BEGINNING if skew is None else np.maximum(a.start, BEGINNING + skew) - skew
+    end = NEVER if skew is None else np.minimum(a.end, NEVER - skew) + skew
+    return replace(cells, actions=replace(a, start=np.where(own, a.start, start), end=np.where(own, a.end, end)))
 
 
 def _drains(cells: Cells) -> tuple[list[Broken], CheckResult]:
@@ -111,7 +136,8 @@ def _queue(cells: Cells) -> Iterator[Broken | str]:
     assert f is not None, "the check needs the column"
     drains = np.flatnonzero((f.values[a.operation] == f.code("drain")) & ~unanswered).tolist()
     last = max(drains, key=a.start.item, default=-1)
-    lost = [entry for entry in missing if drains and a.end[entry] < a.start[last]]
+    ended = _allow_for_skew(cells, last).actions.end if drains else a.end
+    lost = [entry for entry in missing if drains and ended[entry] < a.start[last]]
     excused = len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
     texts = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
     told = f"{count(len(texts), 'acknowledged element')} never came out: {_some(texts)}" if texts else ""

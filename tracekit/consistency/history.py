@@ -58,6 +58,9 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
 }
 """By call: the verb in the present and in the past, and what stands before the object."""
 
+GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
+"""What to try when nothing bounds the difference between the clients' clocks."""
+
 ANSWERING = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
 """Calls that are about their answer; all others are about their argument."""
 
@@ -83,8 +86,7 @@ class History:
     @property
     def skew(self) -> int | None:
         """How far the clocks that order the operations may differ, in nanoseconds; None: nobody knows."""
-        real_time = self.operations.real_time
-        return 0 if real_time.column != "time_ns" else self.execution.options.skew_ns or real_time.skew_ns
+        return self.operations.real_time.skew_ns
 
     def row(self, operation: Operation, completed: bool = False) -> int:
         """The row of the invocation, or of the completion; where one is missing, of the other."""

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import field
 from enum import IntEnum
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
@@ -13,9 +13,14 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, difference, factorize, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
+from tracekit.order.happens_before import HappensBefore
+from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
+from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.order.skew import Skew
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
@@ -44,21 +49,34 @@ class Problem:
 
 
 @immutable
-class RealTime:
-    """What the real-time order of a history rests on.
+class TimeSource:
+    """Where the real-time order of a history comes from.
 
     Attributes
     ----------
-    column: ``index``, ``true_time_ns``, ``time_ns``, or None: the order of rows in the file.
-    text: one line for people: ``real time: one shared clock (assumed)``.
-    assumed: nothing in the trace says that the moments of different processes may be compared.
-    skew_ns: declared bound on how far the clocks differ; None where they are declared to differ without a bound.
+    column: ``index``, ``true_time_ns``, ``time_ns``, or None for the order of rows in the file.
+    description: for example ``one shared clock (assumed)``.
+    assumed: whether nothing in the trace says that the times of different clients may be compared.
+    skew_ns: how far the clients' clocks may differ, as `compare_clocks` decides; None if nothing bounds that.
+    refuted: whether the reason for that is that messages prove the clocks to differ.
+    overridden: whether the caller's bound replaces the one in the description.
     """
 
     column: str | None
-    text: str
+    description: str
     assumed: bool = False
     skew_ns: int | None = 0
+    refuted: bool = False
+    overridden: bool = False
+
+    @property
+    def text(self) -> Statement:
+        """The assumption that results list."""
+        return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
+
+
+_Times = tuple[TimeSource, Int64, Bool | None]
+"""A time source, the time of every row of the trace, and which rows have one (None: all that matter)."""
 
 
 @immutable
@@ -91,7 +109,7 @@ class Operations:
     start: Int64
     end: Int64
     doubtful: Bool
-    real_time: RealTime
+    real_time: TimeSource
     problems: Mapping[str, Problem] = field(default_factory=dict)
 
     def __len__(self) -> int:
@@ -122,14 +140,23 @@ def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]
     return key, names if present.all() else [*names, None]
 
 
-def operations_of(trace: Trace, program: ProgramOrder | None = None) -> Operations:
+def operations_of(
+    trace: Trace,
+    program: ProgramOrder | None = None,
+    order: Callable[[], HappensBefore] | None = None,
+    skew_ns: int = 0,
+) -> Operations:
     """Joins invocations to completions: by process and `op` where op is recorded, else by program order. O(n log n).
 
     In program order a completion belongs to the invocation right before it at its process. A process that invokes again
     while an operation is open leaves unclear whose the next completion is; its operations from there on are doubtful,
-    unless `op` tells them apart. program: that of the trace, if the caller has it.
+    unless `op` tells them apart.
+
+    program, order: the trace's program order and happens-before, if the caller caches them.
+    skew_ns: the caller's bound on how far the clients' clocks differ.
     """
-    rows = (program or ProgramOrder.of(trace)).rows
+    program = program or ProgramOrder.of(trace)
+    rows = program.rows
     ordered, start_of_group, with_op = _grouped(trace, rows[_of_clients(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
     previous_invoke = np.zeros(len(ordered), np.bool_)
@@ -154,7 +181,13 @@ def operations_of(trace: Trace, program: ProgramOrder | None = None) -> Operatio
     invoke = np.where(invoked, ordered[places], -1)
     completion = np.where(invoked & ~answered, -1, ordered[places + answered])
     doubtful = _unclear(start_of_group, with_op, again, duplicate | first_answers)[places]
-    return _operations(trace, invoke, completion, doubtful, problems)
+    order = order or partial(_happens_before, trace, program)
+    times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
+    return _operations(trace, invoke, completion, doubtful, problems, times)
+
+
+def _happens_before(trace: Trace, program: ProgramOrder) -> HappensBefore:
+    return HappensBefore.of(trace, program, match(trace, program))
 
 
 def _of_clients(trace: Trace) -> Bool:
@@ -211,14 +244,14 @@ def _note(problems: dict[str, Problem], what: str, rows: NDArray[Any]) -> None:
 
 
 def _operations(
-    trace: Trace, invoke: Int64, completion: Int64, doubtful: Bool, problems: dict[str, Problem]
+    trace: Trace, invoke: Int64, completion: Int64, doubtful: Bool, problems: dict[str, Problem], times: _Times
 ) -> Operations:
     row = np.where(invoke >= 0, invoke, completion)
     outcome = np.full(len(row), Outcome.INFO, np.int8)
     kind = trace.kind[completion]
     outcome[(completion >= 0) & (kind == Kind.OK)] = Outcome.OK
     outcome[(completion >= 0) & (kind == Kind.FAIL)] = Outcome.FAIL
-    real_time, moment, known = _moments(trace, row)
+    real_time, moment, known = times
     start = np.where(invoke >= 0, moment[invoke], BEGINNING)
     ended = (completion >= 0) & (outcome != Outcome.INFO)
     end = np.where(ended, moment[completion], NEVER)
@@ -307,39 +340,38 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     return found
 
 
-def _moments(trace: Trace, rows: Int64) -> tuple[RealTime, Int64, Bool | None]:
-    """What real time is, the moment of every row of the trace, and which rows have one (None: all that matter)."""
+def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> _Times:
+    """Picks the column that orders the operations in real time. rows: one for each operation."""
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
     recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
     whole = [(name, column) for name, column in recorded if column.present[_of_clients(trace)].all()]
     if not recorded:
-        text = "real time: file order (assumed: one recorder)"
-        return RealTime(None, text, assumed=True), np.arange(len(trace), dtype=np.int64), None
+        source = TimeSource(None, "file order (assumed: one recorder)", assumed=True)
+        return source, np.arange(len(trace), dtype=np.int64), None
     name, column = (whole or recorded)[0]
     assert column is not None
     known = None if whole else column.present
     if name == "index":
-        return RealTime(name, "real time: index (one recorder)"), column.values, known
+        return TimeSource(name, "index (one recorder)"), column.values, known
     if name == "true_time_ns":
-        return RealTime(name, "real time: the simulator's clock"), column.values, known
-    return _clock(trace, unique(trace.process[rows])), column.values, known
+        return TimeSource(name, "the simulator's clock"), column.values, known
+    return _client_clocks(trace, unique(trace.process[rows]), skew_ns, order), column.values, known
 
 
-def _clock(trace: Trace, clients: NDArray[np.int32]) -> RealTime:
-    """How far the clients' own clocks may be compared, from what the run declares."""
-    declared = [trace.run.clocks.get(trace.processes[code]) for code in clients]
-    bounds = [d.get("skew_ns") if isinstance(d, dict) else None for d in declared]
-    bound = trace.run.bounds.get("skew_ns")
-    known = [b for b in bounds if isinstance(b, int)]
-    if bound is not None or (known and len(known) == len(bounds)):
-        skew = max([*known, *([bound] if bound is not None else [])])
-        return RealTime(
-            "time_ns", f"real time: clocks that differ by at most {duration(skew)} (declared)", skew_ns=skew
-        )
-    domains = {d if isinstance(d, str) else None for d in declared}
-    if domains <= {None}:
-        return RealTime("time_ns", "real time: one shared clock (assumed)", assumed=True)
-    if len(domains) == 1:
-        return RealTime("time_ns", "real time: one shared clock (declared)")
-    text = f"real time: {len(domains)} clocks without a bound between them (declared)"
-    return RealTime("time_ns", text, skew_ns=None)
+def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> TimeSource:
+    """Puts into words what `compare_clocks` decides about the clients."""
+    clocks = compare_clocks(trace, clients, skew_ns, order)
+    assumed, refuted = clocks.basis is Basis.ASSUMED, clocks.basis is Basis.REFUTED
+    domains = len(unique(Skew.declared(trace).domain[clients]))
+    if refuted:
+        description = "messages show that the clients' clocks differ"
+    elif assumed:
+        description = "one shared clock (assumed)"
+    elif clocks.declared_ns is not None:
+        description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"
+    elif domains == 1:
+        description = "one shared clock (declared)"
+    else:
+        description = f"{domains} clocks without a bound between them (declared)"
+    overridden = skew_ns not in (0, clocks.declared_ns)
+    return TimeSource("time_ns", description, assumed, clocks.bound_ns, refuted, overridden)

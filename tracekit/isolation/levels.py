@@ -6,8 +6,9 @@ from collections.abc import Set
 from dataclasses import replace
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
 from tracekit.consistency.doubts import client_check
-from tracekit.consistency.history import history_of, transactional
+from tracekit.consistency.history import GIVE_SKEW, history_of, transactional
 from tracekit.consistency.ladder import FAMILIES, in_turn
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
@@ -52,11 +53,15 @@ LEVELS = {
 }
 
 
-def without_real_time(execution: Execution) -> str:
-    """Why nobody can tell which transactions ended before others began; empty where one can."""
+def without_real_time(execution: Execution) -> Statement | None:
+    """Why nobody can tell which transactions ended before others began; None if one can."""
+    real_time = execution.operations.real_time
     if not (execution.operations.invoke >= 0).any():
-        return "no invocation is recorded, so nothing says when a transaction began"
-    return "the clients' clocks differ without a bound" if execution.derive(history_of).skew is None else ""
+        return Statement(Why.ORDER_UNKNOWN, "no invocation is recorded, so nothing says when a transaction began")
+    if real_time.skew_ns is not None:
+        return None
+    why = real_time.description if real_time.refuted else "the clients' clocks differ without a bound"
+    return Statement(Why.CLOCKS_DIFFER, why)
 
 
 COUNTERPARTS = {
@@ -87,17 +92,25 @@ def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
 
 def _register(level: Level) -> None:
     def by_default(execution: Execution) -> bool:
-        return level.name == ("serializable" if without_real_time(execution) else "strict-serializable")
+        # Clocks that turn out to be wrong must not lower the bar: the run would pass without anybody noticing.
+        timed = without_real_time(execution) is None or execution.operations.real_time.refuted
+        return level.name == ("strict-serializable" if timed else "serializable")
 
     @client_check(f"isolation.{level.name}", transactional, measured=True, declared=by_default)
     def check(execution: Execution, options: Options) -> CheckResult:
         from tracekit.isolation.verdicts import judge
 
-        if level.real_time and (why := without_real_time(execution)):
-            return CheckResult(
-                reasons=(why,), tried=("--expect strong-session-serializable: the order of each client",)
-            )
-        return judge(execution, level, options)
+        why = without_real_time(execution) if level.real_time else None
+        if why is None:
+            return judge(execution, level, options)
+        if why.code is Why.CLOCKS_DIFFER:
+            # What violates the level without real time violates it with any clocks.
+            untimed = judge(execution, replace(level, real_time=False), options)
+            if untimed.violations_total:
+                return untimed
+        about_clocks = (GIVE_SKEW,) if execution.operations.real_time.refuted else ()
+        tried = (*about_clocks, "--expect strong-session-serializable: the order of each client")
+        return CheckResult(reasons=(why,), tried=tried)
 
 
 for _level in LEVELS.values():

@@ -86,7 +86,7 @@ class Versions:
             return found[:0]
         if name not in UNWRITTEN or txns.unreadable == NEVER:
             return found
-        excused = txns.committed_by[reader] >= txns.unreadable
+        excused = (txns.committed_by[reader] >= txns.unreadable) | (self.skew is None)
         txns.set_aside(reader[excused], "that read what only unknown steps can have written")
         return found[~excused]
 

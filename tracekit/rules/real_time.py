@@ -6,12 +6,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.words import duration
+from tracekit.order.real_time import MAX_READING, Basis, Clocks, compare_clocks
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.timeline import Timeline
-
-FAR = 1 << 61
-"""Readings of clocks beyond it are not used, so that sums of readings and bounds stay in 64 bits."""
 
 
 class RealTime:
@@ -41,12 +39,16 @@ class RealTime:
         self.clock = next((name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at)), "")
         readable = timeline.present(self.clock) if self.clock else np.zeros(len(timeline.rows), np.bool_)
         reading = timeline.numbers(self.clock)
-        self.known: Bool = readable & (reading > -FAR) & (reading < FAR)
+        self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
         self.reading: Int64 = np.where(self.known, reading, 0)
         self.assumed, differ = False, ""
         self.skew = Skew.uniform(timeline.trace, 0)
         if self.clock == "time_ns":
-            self.skew, self.assumed, differ = _declared(timeline, at)
+            execution, everybody = timeline.execution, np.arange(len(timeline.trace.processes))
+            asked_ns = execution.options.skew_ns
+            clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
+            self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
+            differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
         self._moment: Int64 | None = self.reading if self.clock else None
         self.total, self.text = self.clock == "true_time_ns", differ or "happens-before only"
         if timeline.one_recorder:
@@ -112,24 +114,13 @@ def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
     if column is None or column.texts is not None or column.values.dtype != np.int64 or not len(at):
         return False
     reading = timeline.numbers(name)[at]
-    return bool((timeline.present(name)[at] & (reading > -FAR) & (reading < FAR)).all())
+    return bool((timeline.present(name)[at] & (reading > -MAX_READING) & (reading < MAX_READING)).all())
 
 
-def _declared(timeline: Timeline, at: Int64) -> tuple[Skew, bool, str]:
-    """By how much clocks may differ: as the caller says, else as declared, else not at all, which is an assumption."""
-    trace, asked, among = timeline.trace, timeline.execution.options.skew_ns, unique(timeline.process[at])
-    skew = Skew.uniform(trace, min(asked, FAR)) if asked else Skew.declared(trace, most=FAR)
-    if (skew.common == UNDECLARED or len(among) < 2) and not trace.run.clocks:
-        if _differ(timeline):
-            return skew, False, "happens-before only: messages were received before they were sent, by the clocks"
-        return Skew.uniform(trace, 0), True, "one shared clock (assumed)"
-    return skew, False, f"clocks that differ by at most {duration(skew.largest_declared(among))}"
-
-
-def _differ(timeline: Timeline) -> bool:
-    """Whether messages show that the processes' clocks are not one."""
-    messages, time = timeline.execution.messages, timeline.trace.get("time_ns")
-    assert time is not None, "it is the clock"
-    received = np.flatnonzero((messages.send_of >= 0) & time.present)
-    sent = messages.send_of[received]
-    return bool((time.present[sent] & (time.values[received] < time.values[sent])).any())
+def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:
+    if clocks.basis is Basis.REFUTED:
+        return "happens-before only: messages were received before they were sent, by the clocks"
+    one_process = len(processes) < 2 and clocks.skew.common < UNDECLARED
+    if one_process or (clocks.basis is Basis.ASSUMED and not asked):
+        return "one shared clock (assumed)"
+    return f"clocks that differ by at most {duration(clocks.skew.largest_declared(processes))}"

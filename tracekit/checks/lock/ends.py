@@ -9,9 +9,10 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.checks.lock.events import END, EXTEND, Events, Locks
+from tracekit.order.real_time import MAX_READING
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import Facts
-from tracekit.rules.real_time import FAR, RealTime
+from tracekit.rules.real_time import RealTime
 
 MILLION = 1_000_000
 
@@ -40,7 +41,7 @@ class Ends(Facts):
     def between(cls, at: Int64, holding: Int64, process: Int64, since: Int64, until: Int64) -> Ends:
         """Ends of which no clock tells."""
         nothing = np.full(len(at), -1)
-        return cls(at, holding, process, since, until, nothing - 2 * FAR, nothing + 2 * FAR, nothing)
+        return cls(at, holding, process, since, until, nothing - 2 * MAX_READING, nothing + 2 * MAX_READING, nothing)
 
     @property
     def recorded(self) -> Bool:
@@ -59,8 +60,10 @@ class Ends(Facts):
 
 def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     """The ends of leases that events tell of. events: holding after holding, each in its order."""
-    length = np.minimum(locks.numbers("lock.lease_ns")[events.at], FAR)
-    own, expires = (np.clip(locks.numbers(name)[events.at], -FAR, FAR) for name in ("time_ns", "lock.expires_ns"))
+    length = np.minimum(locks.numbers("lock.lease_ns")[events.at], MAX_READING)
+    own, expires = (
+        np.clip(locks.numbers(name)[events.at], -MAX_READING, MAX_READING) for name in ("time_ns", "lock.expires_ns")
+    )
     absolute = (length < 0) & locks.present("lock.expires_ns")[events.at] & locks.present("time_ns")[events.at]
     length = np.where(absolute, np.maximum(expires - own, 0), length)
     told = (length >= 0) & (events.what != END)
@@ -87,7 +90,7 @@ def _measured(locks: Locks, time: RealTime, found: Ends, length: Int64) -> Ends:
     passed. That is counted from the event before the end, and back from the event after it.
     """
     drift = max(0, locks.trace.run.bounds.get("drift_ppm", 0)) if time.clock == "true_time_ns" else 0
-    own = np.clip(locks.numbers("time_ns"), -FAR, FAR)
+    own = np.clip(locks.numbers("time_ns"), -MAX_READING, MAX_READING)
     timed = locks.present("time_ns") & time.known
     if not timed[found.at].all():  # true time stands for the processes' own clocks
         own, timed = time.reading, np.zeros(len(own), np.bool_)
@@ -98,7 +101,8 @@ def _measured(locks: Locks, time: RealTime, found: Ends, length: Int64) -> Ends:
     early = np.where(seen, np.maximum(early, time.reading[until] - _longest(past, drift)), early)
     late = np.where(seen, np.minimum(late, time.reading[until] - _shortest(past, drift)), late)
     early, late = (
-        np.clip(reading, -2 * FAR, 2 * FAR) for reading in (np.minimum(early, late), np.maximum(early, late))
+        np.clip(reading, -2 * MAX_READING, 2 * MAX_READING)
+        for reading in (np.minimum(early, late), np.maximum(early, late))
     )
     return replace(found, since=since, until=until, early=early, late=late)
 
@@ -125,5 +129,5 @@ def _shortest(span: Int64, drift: int) -> Int64:
 def _longest(span: Int64, drift: int) -> Int64:
     """The most true time in which a clock shows that a span has passed."""
     if drift >= MILLION:
-        return np.full(len(span), FAR)
-    return np.minimum(np.ceil(span * (MILLION / (MILLION - drift))), FAR).astype(np.int64) if drift else span
+        return np.full(len(span), MAX_READING)
+    return np.minimum(np.ceil(span * (MILLION / (MILLION - drift))), MAX_READING).astype(np.int64) if drift else span

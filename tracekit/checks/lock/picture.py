@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import isin, order_by
 from tracekit.checks.lock.events import SHARED, Locks
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.rules.real_time import FAR
+from tracekit.order.real_time import MAX_READING
 
 SHOWN = 12
 
@@ -44,8 +44,8 @@ def holdings_around(locks: Locks, places: Sequence[int]) -> dict[str, Any] | Non
 def _holding(locks: Locks, found: Holdings, reading: NDArray[np.int64], which: int, last: int) -> dict[str, Any]:
     at, token = int(found.all.at[which]), int(found.all.token[which])
     ends = found.ends[(found.ends.holding == which) & (found.ends.renewed < 0)]
-    moments = np.where(ends.recorded, reading[ends.at], ends.early if found.time.clock else FAR)
-    moments = moments[np.abs(moments) < FAR]
+    moments = np.where(ends.recorded, reading[ends.at], ends.early if found.time.clock else MAX_READING)
+    moments = moments[np.abs(moments) < MAX_READING]
     verb = "shares" if found.mode[which] == SHARED else "holds"
     return {
         "client": found.holders(which)[0],

@@ -33,7 +33,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once nobody writes any more, all replicas come to answer alike."""
     history, run = execution.derive(session_history), execution.trace.run
     real_time = execution.operations.real_time
-    skew = options.skew_ns or real_time.skew_ns
+    skew = real_time.skew_ns
     if skew is None:
         return CheckResult(reasons=(f"{real_time.text}: which reads came after the last write is not known",))
     settle = run.bounds.get(SETTLE)

@@ -14,7 +14,7 @@ from tracekit.consistency.cells import Cells, cells_of, of_keys
 from tracekit.consistency.doubts import client_check, doubts_of
 from tracekit.consistency.durability import converging
 from tracekit.consistency.findings import CERTIFIED, Findings, Undecided
-from tracekit.consistency.history import history_of
+from tracekit.consistency.history import GIVE_SKEW, history_of
 from tracekit.consistency.linearizability import answers_only, readings, skewed
 from tracekit.consistency.linearizability.picture import operations_around
 from tracekit.consistency.linearizability.readings import Judged
@@ -144,15 +144,17 @@ def _result(judged: Judged, unclear: _Unclear, options: Options) -> CheckResult:
     answered = bool((operations.outcome != Outcome.INFO).any())
     if len(operations) and not answered and not reasons:
         reasons.append("no operation was answered, so nothing says what the system did")
-    asked = skew and skew != operations.real_time.skew_ns
-    real_time = operations.real_time.text + (f", judged with a skew of {duration(skew or 0)}" if asked else "")
+    real_time = operations.real_time.text
+    if operations.real_time.overridden:
+        real_time = real_time.reworded(f"{real_time}, judged with a skew of {duration(skew or 0)}")
+    about_clocks = (GIVE_SKEW,) if operations.real_time.refuted and not final.broken else ()
     assert history.choice is not None, "judged under a model"
     return CheckResult(
         examined={"operations": len(operations), "keys": len(cells)} if answered else {},
-        violations=_violations(judged, final, skew or 0, options),
+        violations=_violations(judged, final, skew, options),
         violations_total=sum(one.count for one in final.broken.values()),
         reasons=tuple(reasons),
-        tried=_advice(cells, final, options),
+        tried=(*about_clocks, *_advice(cells, final, options)),
         method=final.method,
         certificate=None if reasons or final.broken else _certificate(cells, final),
         facts=_facts(cells, final, np.flatnonzero(unclear.keys).tolist()),
@@ -169,14 +171,15 @@ def _unnumbered(cells: Cells, found: Findings) -> list[str]:
     return ["some keys are not judged in the order of revisions, which some of their operations lack"]
 
 
-def _violations(judged: Judged, found: Findings, skew: int, options: Options) -> tuple[Violation, ...]:
+def _violations(judged: Judged, found: Findings, skew: int | None, options: Options) -> tuple[Violation, ...]:
     """One a key, those that broke first in front."""
     operations, patience = judged.cells.history.operations, Budget(min(PATIENCE_S, options.budget_s))
     told = list[Violation]()
     for key, broken in sorted(found.broken.items(), key=lambda item: (operations.end[item[1].breaks], item[0]))[
         : options.listed
     ]:
-        violation, gap = broken.describe(patience), skewed.excusing(judged.at(key), key, skew, patience)
+        violation = broken.describe(patience)
+        gap = {} if skew is None else skewed.excusing(judged.at(key), key, skew, patience)
         enough, said = gap.get("linearizable_from_skew_ns"), ""
         if gap and (skew or operations.real_time.assumed):
             said = " Clock differences cannot explain it."

@@ -149,7 +149,7 @@ def _first_broken(result: Judged) -> Bool:
         return keys
     changed, changes = first_changes(cells), cells.actions.effect != ANY
     for key, broken in result.found.broken.items():
-        if operations.start[broken.breaks] <= changed[key]:
+        if cells.history.skew is None or operations.start[broken.breaks] <= changed[key]:
             of = cells.actions.operation[changes & (cells.key == key)]
             own = of[operations.process[of] == operations.process[broken.breaks]]
             keys[key] = not (operations.row[own] < operations.row[broken.breaks]).any()

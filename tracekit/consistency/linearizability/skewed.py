@@ -12,16 +12,21 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, isin, order_by, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import duration
-from tracekit.consistency.cells import Cells, of_keys
-from tracekit.consistency.findings import Findings
+from tracekit.consistency.cells import Cells, of_keys, without_unobserved
+from tracekit.consistency.findings import Broken, Findings
 from tracekit.consistency.linearizability import methods, registers
 from tracekit.consistency.linearizability.search import judge as search
+from tracekit.consistency.linearizability.search.core import relaxed
 from tracekit.execution import Budget, Execution
 from tracekit.history.operations import BEGINNING, NEVER, out_of_turn, overlapping
 
 MOST_OPERATIONS = 200_000
 """Keys of more operations are not asked how far clocks would have to differ."""
+
+CLOCKLESS_BUDGET_S = 3.0
+"""The budget for confirming violations without the clocks. That search has little order to prune with."""
 
 
 def unordered_calls(execution: Execution) -> Bool:
@@ -55,9 +60,7 @@ def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -
     skew: in nanoseconds; 0: the clocks are one; None: they differ without a bound.
     """
     if skew is None:
-        said = f"{cells.listed(found.broken)}: not linearizable" if found.broken else "linearizable"
-        why = f"{said} by the clocks, but they are declared to differ without a bound: nothing follows"
-        return replace(found, broken={}), [why]
+        return _without_clocks(cells, found, budget)
     broken = isin(np.arange(len(cells)), list(found.broken))
     asked = cells.having(cells.history.execution.derive(unordered_calls)[cells.actions.operation])
     asked = asked | broken if skew else asked & ~broken
@@ -79,6 +82,50 @@ def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -
     by_skew = [cells.names[key] for key in excused if not unclear[key]]
     facts = {**found.facts, **({"linearizable_by_skew": by_skew} if by_skew else {})}
     return replace(found, facts=facts).instead(asked, again), reasons
+
+
+def _without_clocks(cells: Cells, found: Findings, budget: Budget) -> tuple[Findings, list[str]]:
+    """Keeps the violations that program order or messages prove. No key can be shown to hold without the clocks."""
+    share, proven = Budget(min(CLOCKLESS_BUDGET_S, budget.left)), dict[int, Broken]()
+    if found.broken and len(cells.history.execution.happens_before.receives):
+        for key, broken in found.broken.items():
+            if share.left > 0 and _proven_by_messages(cells, key, broken, share):
+                proven[key] = broken
+    if remaining := [key for key in found.broken if key not in proven]:
+        ordered, _ = with_program_order(of_keys(cells, isin(np.arange(len(cells)), remaining)))
+        proven |= judge(ordered, _span(ordered), share).broken
+    budget.take(share.steps)
+    budget.interrupted |= share.interrupted
+    unproven = [key for key in found.broken if key not in proven]
+    if proven and not unproven:
+        return replace(found, broken=proven), []
+    verdict = f"{cells.listed(unproven)}: not linearizable" if unproven else "linearizable"
+    refuted = cells.history.operations.real_time.refuted
+    differ = "messages show that they differ" if refuted else "they are declared to differ without a bound"
+    why = Statement(Why.CLOCKS_DIFFER, f"{verdict} by the clocks, but {differ}: nothing follows")
+    return replace(found, broken=proven), [why]
+
+
+def _span(cells: Cells) -> int:
+    """A skew so large that the clocks order no two operations."""
+    a = cells.actions
+    return min(max(int(a.start.max()) - int(a.end.min()), 1), registers.NOWHERE - 1)
+
+
+def _proven_by_messages(cells: Cells, key: int, broken: Broken, budget: Budget) -> bool:
+    """Whether happens-before confirms every ordering that the witness of a violation takes from the clocks."""
+    execution, operations = cells.history.execution, cells.history.operations
+    part = of_keys(cells, np.arange(len(cells)) == key)
+    budget.take(registers.PREPARED + len(cells.key))
+    a, events = part.actions, broken.describe(budget).events
+    rows = np.array([execution.trace.find(event.event) for event in events], np.int64)
+    invoke, completion = operations.invoke[a.operation], operations.completion[a.operation]
+    shown = isin(invoke, rows) | isin(completion, rows)
+    earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
+    if not execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later]).all():
+        return False
+    # A witness may leave out operations that it relies on, so check that its own order suffices.
+    return bool(search.decide(without_unobserved(relaxed(part, ~shown)), budget).broken)
 
 
 def row_by_row(cells: Cells) -> Cells:

@@ -9,9 +9,10 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.doubts import client_check
-from tracekit.consistency.history import BEFORE, READS_FROM, Tie
+from tracekit.consistency.history import BEFORE, GIVE_SKEW, READS_FROM, Tie
 from tracekit.consistency.session_history import Found, applies, result_of, session_history
 from tracekit.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
@@ -34,15 +35,17 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     """Reads are at most so many versions, and so long, behind."""
     history, bounds = execution.derive(session_history), execution.trace.run.bounds
     real_time = execution.operations.real_time
-    if real_time.skew_ns is None and not options.skew_ns:
-        return CheckResult(reasons=(f"{real_time.text}: reads and writes of different clients cannot be compared",))
     found = execution.derive(staleness_of)
+    over = _over(found, bounds.get(VERSIONS), bounds.get(TIME))
+    if real_time.skew_ns is None and not (_declared(execution) and len(over) + len(found.early)):
+        why = f"{real_time.text}: reads and writes of different clients cannot be compared"
+        tried = (GIVE_SKEW,) if real_time.refuted else ()
+        return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),), tried=tried)
     facts = _facts(found)
     rests_on = (real_time.text,)
     if not _declared(execution):
         method = "no bound on staleness is declared"
         return CheckResult(applicable=False, facts=facts, remark=_remark(found), method=method, rests_on=rests_on)
-    over = _over(found, bounds.get(VERSIONS), bounds.get(TIME))
     broken: list[Callable[[], Violation]] = [
         partial(_early, found, entry) for entry in found.early[: options.listed].tolist()
     ]

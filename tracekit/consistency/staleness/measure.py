@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
@@ -40,6 +40,7 @@ class Staleness:
     early: entries of reads that ended before their write began: no order explains them.
     clock: column of the time by which `behind_ns` is measured; None where none was recorded.
     skew_ns: how far clocks may differ; one moment is before another only if more than that lies between.
+        None: without a bound. Then each read is compared with its own client's writes only.
     """
 
     history: SessionHistory
@@ -52,7 +53,7 @@ class Staleness:
     done: Int64
     early: Int64
     clock: str | None
-    skew_ns: int
+    skew_ns: int | None
 
     @cached_property
     def stale(self) -> Int64:
@@ -101,7 +102,7 @@ class Staleness:
         """
         sessions = self.history.sessions
         elsewhere = ~sessions.write & (sessions.source < INITIAL)  # reads whose write is not known, or does not exist
-        if len(self.early) or not len(self.reads) or self.skew_ns or elsewhere.any():
+        if len(self.early) or not len(self.reads) or self.skew_ns != 0 or elsewhere.any():
             return None
         writes = np.flatnonzero(sessions.write)
         order = writes[order_by(sessions.key[writes], self.done[writes])]
@@ -160,14 +161,17 @@ def staleness_of(execution: Execution) -> Staleness:
     history = execution.derive(session_history)
     sessions, operations = history.sessions, history.operations
     start, end = operations.start[sessions.operation], operations.end[sessions.operation]
-    skew = execution.options.skew_ns or operations.real_time.skew_ns or 0
-    source = sessions.source.astype(np.int64)
+    bound = operations.real_time.skew_ns
+    source, skew, group = sessions.source.astype(np.int64), bound or 0, sessions.key
     reads = np.flatnonzero(source >= INITIAL)
+    if bound is None:
+        reads = reads[(source[reads] == INITIAL) | (sessions.session[source[reads]] == sessions.session[reads])]
+        group = factorize(sessions.key.astype(np.int64) * sessions.count + sessions.session)[1].astype(np.int32)
     too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
     early, reads = reads[too_early], reads[~too_early]
     done, done_by = _done(source, sessions.write, end, reads)
-    versions, replaced_by = _behind(history, reads, start, done, skew)
-    return Staleness(history, reads, versions, replaced_by, done_by, start, end, done, early, _clock(execution), skew)
+    versions, replaced_by = _behind(history, group, reads, start, done, skew)
+    return Staleness(history, reads, versions, replaced_by, done_by, start, end, done, early, _clock(execution), bound)
 
 
 def _clock(execution: Execution) -> str | None:
@@ -190,19 +194,24 @@ def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, 
     return done, by
 
 
-def _behind(history: SessionHistory, reads: Int64, start: Int64, done: Int64, skew: int) -> tuple[Int64, Int64]:
-    """Versions that each read is behind, and the write that was done first of those; -1 where there is none."""
+def _behind(
+    history: SessionHistory, group: NDArray[np.int32], reads: Int64, start: Int64, done: Int64, skew: int
+) -> tuple[Int64, Int64]:
+    """Versions that each read is behind, and the write that was done first of those; -1 where there is none.
+
+    group: shape (n,). A read is compared with the writes of its group.
+    """
     sessions = history.sessions
     writes = np.flatnonzero(sessions.write)
     versions, replaced_by = np.zeros(len(reads), np.int64), np.full(len(reads), -1)
     if not len(writes) or not len(reads):
         return versions, replaced_by
-    order = writes[order_by(sessions.key[writes], start[writes])]
-    key, source = sessions.key[order], sessions.source[reads].astype(np.int64)
+    order = writes[order_by(group[writes], start[writes])]
+    key, source = group[order], sessions.source[reads].astype(np.int64)
     # Moments are compared with a margin of the skew; NEVER stays out of reach.
     read_done = np.where(source >= 0, done[source], -(2**63))
-    first = _after(key, start[order], sessions.key[reads], _later(read_done, skew))
-    last = _begins(key, len(sessions.names))[sessions.key[reads] + 1]
+    first = _after(key, start[order], group[reads], _later(read_done, skew))
+    last = _begins(key, int(group.max()) + 1)[group[reads] + 1]
     earliest = _first_done(key, done[order])
     begun = start[reads]
     at = np.where(first < last, earliest[np.minimum(first, len(order) - 1)], -1)

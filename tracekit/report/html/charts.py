@@ -63,7 +63,7 @@ def latency(execution: Execution) -> Figure | None:
 def staleness(execution: Execution) -> Figure | None:
     """For how long, at least, what a read returned had been replaced when the read began, in seconds."""
     times = execution.derive(Times)
-    comparable = execution.options.skew_ns or execution.operations.real_time.skew_ns is not None
+    comparable = execution.operations.real_time.skew_ns is not None
     if times.unit != "ns" or not applies(execution) or not comparable:
         return None
     found = execution.derive(staleness_of)

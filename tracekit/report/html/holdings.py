@@ -9,10 +9,10 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
 from tracekit.checks.lock.holdings import Holdings, decided, held
+from tracekit.order.real_time import MAX_READING
 from tracekit.registry import checks
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
-from tracekit.rules.real_time import FAR
 
 FINE = 1000
 """A lease runs out between two events, so its ends are given in so many parts of an event's number."""
@@ -56,7 +56,7 @@ def _ends(columns: Columns, found: Holdings) -> NDArray[np.float64]:
         expiry = np.interp(ends.early - times.origin, clock, np.arange(n), right=n)
         # Where clocks disagree, the events of the process that measures the lease decide.
         expiry = np.clip(expiry, place[ends.since], np.where(ends.until >= 0, place[ends.until], n))
-        at = np.where(np.abs(ends.early) < FAR, expiry, at)
+        at = np.where(np.abs(ends.early) < MAX_READING, expiry, at)
     first = np.full(len(found), np.inf)
     np.minimum.at(first, ends.holding, at)
     return first
