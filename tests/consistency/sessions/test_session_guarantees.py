@@ -18,8 +18,8 @@ from tracekit.consistency.sessions.checks import (
     read_your_writes,
     writes_follow_reads,
 )
+from tracekit.consistency.sessions.order import Axiom, Constraints, cycles
 from tracekit.execution import Execution, Options
-from tracekit.kernels.engine import kernels
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
@@ -165,29 +165,15 @@ def test_operations_open_at_once_have_no_order() -> None:
 def test_components_and_cycles_by_networkx(edges: list[tuple[int, int]]) -> None:
     edges = sorted({(a, b) for a, b in edges if a != b})
     graph = nx.DiGraph(edges)
-    graph.add_nodes_from(range(8))
-    firsts = np.searchsorted([a for a, _ in edges], np.arange(9)).astype(np.int32)
-    targets = np.array([b for _, b in edges], np.int32)
-    results = []
-    for work in (0, 10**9):
-        module = kernels("arbitration", work=work)
-        component = np.empty(8, np.int32)
-        count = module.components(firsts, targets, component)
-        groups = {frozenset(np.flatnonzero(component == c).tolist()) for c in range(count)}
-        assert groups == {frozenset(c) for c in nx.strongly_connected_components(graph)}
-        for start in range(8):
-            cycle = np.empty(int((component == component[start]).sum()), np.int32)
-            length = module.shortest_cycle(firsts, targets, component, cycle, start)
-            ways = [
-                nx.shortest_path_length(graph, b, start)
-                for _, b in graph.out_edges(start)
-                if nx.has_path(graph, b, start)
-            ]
-            assert length == (min(ways) + 1 if ways else 0)
-            steps = [edges[e] for e in cycle[:length]]
-            assert all(a[1] == b[0] for a, b in zip(steps, steps[1:] + steps[:1], strict=True))
-            results.append((count, component.tolist(), cycle[:length].tolist()))
-    assert results[: len(results) // 2] == results[len(results) // 2 :]
+    start, end = np.array(edges, np.int64).reshape(-1, 2).T
+    constraints = Constraints.of(Axiom.MONOTONIC_WRITES, [(start, end, np.full(len(edges), -1))])
+    count, found = cycles(constraints, np.arange(8, dtype=np.int32), 8)
+    components = [c for c in nx.strongly_connected_components(graph) if len(c) > 1]
+    assert count == len(found) == len(components)
+    for component in components:
+        (steps,) = [[edges[e] for e in cycle] for cycle in found if edges[cycle[0]][0] in component]
+        assert all(a[1] == b[0] for a, b in zip(steps, steps[1:] + steps[:1], strict=True))
+        assert len(steps) == min(map(len, nx.simple_cycles(graph.subgraph(component))))
 
 
 @pytest.mark.parametrize("seed", range(5))
