@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-import importlib.util
+import shutil
+import subprocess
 import sys
 import tomllib
 from pathlib import Path
 from typing import Any
 
+import pyarrow.parquet as pq
 import pytest
 
+from sample_traces import recipes
 from tracekit.analysis import analyze
 from tracekit.registry import checks
 from tracekit.trace.parquet import read_parquet, to_table
@@ -18,16 +21,7 @@ FOLDER = Path(__file__).parents[1] / "sample_traces"
 MANIFEST: list[dict[str, Any]] = tomllib.loads((FOLDER / "MANIFEST.toml").read_text())["sample"]
 
 
-def samples() -> dict[str, Any]:
-    spec = importlib.util.spec_from_file_location("samples", FOLDER / "generate.py")
-    assert spec and spec.loader
-    module = importlib.util.module_from_spec(spec)
-    sys.modules["samples"] = module
-    spec.loader.exec_module(module)
-    return {f"{sample.name}.parquet": sample for sample in module.SAMPLES}
-
-
-SAMPLES = samples()
+SAMPLES = {f"{sample.name}.parquet": sample for sample in recipes.SAMPLES}
 
 
 def test_the_manifest_names_every_file() -> None:
@@ -67,3 +61,15 @@ def test_every_check_is_violated_by_some_sample_or_is_never_required() -> None:
     assert not missing
     rungs = {name for name in checks() if name.partition(".")[0] in ("consistency", "session")}
     assert not rungs - shown, "stores claim them, and --expect requires them"
+
+
+def test_generating_leaves_equal_tables_alone(tmp_path: Path) -> None:
+    copy = Path(shutil.copytree(FOLDER, tmp_path / FOLDER.name))
+    other_bytes, stale = copy / "raft-healthy.parquet", copy / "dht.parquet"
+    pq.write_table(to_table(read_parquet(other_bytes)), other_bytes, compression="none")
+    kept = other_bytes.read_bytes()
+    shutil.copy(other_bytes, stale)
+    done = subprocess.run([sys.executable, copy / "generate.py"], capture_output=True, text=True, check=True)
+    assert done.stdout == "wrote dht.parquet\n"
+    assert other_bytes.read_bytes() == kept != (FOLDER / other_bytes.name).read_bytes()
+    assert (copy / "MANIFEST.toml").read_text() == (FOLDER / "MANIFEST.toml").read_text()

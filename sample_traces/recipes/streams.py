@@ -1,0 +1,67 @@
+"""Broadcasts, watches and partitioned logs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from .sample import Row, Sample, trace
+
+
+def broadcasts() -> Iterator[Sample]:
+    """Messages to all that are delivered wrongly."""
+
+    def row(process: str, name: str, message: str, index: int) -> Row:
+        said = {"name": f"broadcast.{name}", "broadcast.message": message, "index": index}
+        return {"process": process, "kind": "internal", **said}
+
+    sent = [row("a", "broadcast", "m1", 0), row("a", "deliver", "m1", 1), row("b", "deliver", "m1", 2)]
+    both = [*sent, row("b", "broadcast", "m2", 3), row("b", "deliver", "m2", 4), row("c", "deliver", "m2", 5)]
+    for anomaly, check, about, rows in (
+        ("delivered-again", "broadcast.integrity", "b delivers m1 twice.", [*sent, row("b", "deliver", "m1", 3)]),
+        ("delivered-in-another-order", "broadcast.total-order", "c delivers m2 before m1, and b after it.",
+         [*both, row("c", "deliver", "m1", 6)]),
+    ):  # fmt: skip
+        yield Sample(f"broadcast-{anomaly}", about, check, anomaly, partial(trace, rows, claims=(check,)))
+
+
+def watches() -> Iterator[Sample]:
+    """Watches of the key x, which changes at the revisions 4, 6 and 7."""
+
+    def watch(process: str, *revisions: int) -> list[Row]:
+        common = {"process": process, "kind": "internal", "watch.key": "x"}
+        events = [{**common, "name": "watch.event", "watch.revision": revision} for revision in revisions]
+        return [{**common, "name": "watch.create"}, *events]
+
+    for anomaly, check, about, seen in (
+        ("watch-event-repeated", "watch.unique", "c2 sees revision 6 twice.", (4, 6, 6, 7)),
+        ("watch-event-out-of-order", "watch.ordered", "c2 sees revision 6 after revision 7.", (4, 7, 6)),
+        ("watch-event-missing", "watch.complete", "c2 never sees revision 6, which c1 sees.", (4, 7)),
+    ):
+        yield Sample(anomaly, about, check, anomaly, partial(trace, watch("c1", 4, 6, 7) + watch("c2", *seen)))
+
+
+def partitions() -> Iterator[Sample]:
+    """Append-only logs that lose records, and consumers that do not keep to their partitions."""
+
+    def rows(text: str) -> list[Row]:
+        """``w append 3 73, c1 assign``: events of the partition orders/0, in the order of one recorder."""
+        found: list[Row] = []
+        for index, (process, name, *place) in enumerate(map(str.split, text.split(", "))):
+            said = dict(zip(("partition.offset", "partition.record"), map(int, place), strict=False))
+            common = {"process": process, "kind": "internal", "name": f"partition.{name}", "index": index}
+            found.append({**common, "partition.name": "orders/0", **said})
+        return found
+
+    sent = "w append 1 71, w append 2 72, w append 3 73, c1 assign, c1 deliver 1 71"
+    for anomaly, check, about, text in (
+        ("two-records-at-one-offset", "one-record", "c1 gets another record at offset 2 than w appended there.",
+         f"{sent}, c1 deliver 2 79"),
+        ("acknowledged-record-lost", "durability", "c1 goes on from offset 1 to 3, and nobody gets 2.",
+         f"{sent}, c1 deliver 3 73"),
+        ("went-back", "order", "c1 gets offset 1 again after offset 2.",
+         f"{sent}, c1 deliver 2 72, c1 deliver 1 71"),
+        ("work-after-revocation", "ownership", "c1 gets offset 2 when it has given the partition up and c2 has it.",
+         f"{sent}, c1 revoke, c2 assign, c2 deliver 2 72, c1 deliver 2 72"),
+    ):  # fmt: skip
+        yield Sample(f"partition-{anomaly}", about, f"partition.{check}", anomaly, partial(trace, rows(text)))
