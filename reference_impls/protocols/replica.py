@@ -17,10 +17,10 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, NamedTuple
 
-from reference_impls.protocols.kv_store import Command
-from reference_impls.protocols.store_messages import Named, Request, Response
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Named, Request, Response
 
 MILLISECOND = 1_000_000
 ANTI_ENTROPY = 50 * MILLISECOND

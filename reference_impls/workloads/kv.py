@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Any, Literal, NamedTuple
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.runtime.effects import (
     CancelTimer,
     Done,
@@ -22,6 +21,7 @@ from reference_impls.runtime.effects import (
     SetTimer,
 )
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
 
 MILLISECOND = 1_000_000
 RETRY = 120 * MILLISECOND

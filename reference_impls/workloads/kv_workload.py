@@ -6,11 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.runtime.effects import Message
 from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.world import Stage, Workload
 from reference_impls.workloads.kv import REGISTERS_WITH_CAS, Asks, KvClient, Mix, Quota, final_reads, quotas
+from reference_impls.workloads.kv_store import Command
 from tracekit.protocols import Simulation
 
 SETTLE = SECOND

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from reference_impls.protocols.store_messages import Request
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Bug, Design, MakeNode, by_name
 from reference_impls.workloads.kv import Asks, Mix
 from reference_impls.workloads.kv_workload import KvClients
+from reference_impls.workloads.store_messages import Request
 
 
 def store(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from reference_impls.protocols.store_messages import Named
+from reference_impls.workloads.store_messages import Named
 
 
 class Tag(NamedTuple):

@@ -7,10 +7,10 @@ from random import Random
 
 from reference_impls.protocols.abd.messages import Versioned
 from reference_impls.protocols.abd.node import AbdNode, UnderWay
-from reference_impls.protocols.store_messages import Request
 from reference_impls.runtime.plan import Bug
 from reference_impls.workloads.kv import Mix, Quota
 from reference_impls.workloads.kv_workload import KvClients
+from reference_impls.workloads.store_messages import Request
 from tracekit.protocols import Mutant
 
 

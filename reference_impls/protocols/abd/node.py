@@ -17,10 +17,10 @@ from reference_impls.protocols.abd.messages import (
     Update,
     Versioned,
 )
-from reference_impls.protocols.kv_store import Command
-from reference_impls.protocols.store_messages import Request, Response
 from reference_impls.runtime.effects import Effect, Message, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Request, Response
 
 
 @dataclass

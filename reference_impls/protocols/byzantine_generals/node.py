@@ -9,9 +9,9 @@ from itertools import permutations
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.store_messages import Named
 from reference_impls.runtime.effects import Effect, Note, Persist, Send, SetTimer
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.store_messages import Named
 
 ATTACK, RETREAT = "attack", "retreat"
 ROUND = 40_000_000

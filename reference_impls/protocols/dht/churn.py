@@ -9,13 +9,13 @@ from random import Random
 
 from reference_impls.protocols.dht.host import successors_needed
 from reference_impls.protocols.dht.messages import Order
-from reference_impls.protocols.store_messages import Request
 from reference_impls.runtime.effects import Done, Effect, Send, SetTimer
 from reference_impls.runtime.network import MILLISECOND, SECOND
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.world import Stage, Workload
 from reference_impls.workloads.kv import Mix, Quota
 from reference_impls.workloads.kv_workload import KvClients, KvWorkload
+from reference_impls.workloads.store_messages import Request
 from tracekit.protocols import Simulation
 
 PAUSE = (300 * MILLISECOND, 600 * MILLISECOND)

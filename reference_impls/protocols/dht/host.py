@@ -25,10 +25,10 @@ from reference_impls.protocols.dht.messages import (
 )
 from reference_impls.protocols.dht.procedures import Steps, Wait
 from reference_impls.protocols.dht.ring import Peer, position_of
-from reference_impls.protocols.kv_store import Command
-from reference_impls.protocols.store_messages import Request, Response
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Request, Response
 
 PERIOD = 100 * MILLISECOND
 """How often a node stabilizes, unless something has changed; a host looks after its keys half as often."""

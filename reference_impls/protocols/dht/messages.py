@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any, ClassVar, NamedTuple
 
 from reference_impls.protocols.dht.ring import Peer
-from reference_impls.protocols.store_messages import Named
+from reference_impls.workloads.store_messages import Named
 
 
 @dataclass(frozen=True, slots=True)

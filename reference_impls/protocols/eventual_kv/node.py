@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from random import Random
 
 from reference_impls.protocols.eventual_kv.objects import ObservedRemoveSet, PnCounter
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.replica import Replica, Update
+from reference_impls.workloads.kv_store import Command
 
 
 class EventualReplica(Replica):

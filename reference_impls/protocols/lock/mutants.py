@@ -17,11 +17,11 @@ from reference_impls.protocols.lock.messages import (
 )
 from reference_impls.protocols.lock.node import LockNode
 from reference_impls.protocols.lock.storage import Storage
+from reference_impls.protocols.lock.workload import Locking
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.plan import Bug, by_name
 from reference_impls.runtime.process import Stable
-from reference_impls.workloads.locking import Locking
 from tracekit.protocols import Mutant
 
 

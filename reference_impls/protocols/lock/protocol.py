@@ -5,9 +5,9 @@ from __future__ import annotations
 from reference_impls.protocols.lock.messages import DRIFT_PPM, LEASES
 from reference_impls.protocols.lock.mutants import BUGS
 from reference_impls.protocols.lock.node import LockNode
+from reference_impls.protocols.lock.workload import Locking
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Design
-from reference_impls.workloads.locking import Locking
 from tracekit.protocols import Setting
 
 DESIGN = Design(

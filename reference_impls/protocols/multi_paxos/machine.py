@@ -10,7 +10,7 @@ from __future__ import annotations
 from hashlib import blake2b
 from typing import NamedTuple
 
-from reference_impls.protocols.kv_store import Command, KvStore, Result
+from reference_impls.workloads.kv_store import Command, KvStore, Result
 
 NO_OP = "no-op"
 """The command that fills a gap (3)."""

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command, Result
 from reference_impls.protocols.multi_paxos.machine import Machine
 from reference_impls.protocols.multi_paxos.messages import ClientRequest, ClientResponse, Pvalue
 from reference_impls.protocols.multi_paxos.node import MultiPaxosNode
@@ -15,6 +14,7 @@ from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.plan import Bug, by_name
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command, Result
 from tracekit.protocols import Mutant
 
 

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.multi_paxos.machine import Machine, digest_of
 from reference_impls.protocols.multi_paxos.messages import (
     Accept,
@@ -25,6 +24,7 @@ from reference_impls.protocols.multi_paxos.messages import (
 )
 from reference_impls.runtime.effects import CancelTimer, Effect, Message, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
 
 MILLISECOND = 1_000_000
 PATIENCE = (150 * MILLISECOND, 300 * MILLISECOND)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.pbft.messages import Reply
 from reference_impls.runtime.effects import Effect, Send, SetTimer
 from reference_impls.workloads.kv import RETRY, KvClient
+from reference_impls.workloads.kv_store import Command
 
 
 class PbftClient(KvClient):

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.multi_paxos.machine import Contents
-from reference_impls.protocols.store_messages import Named
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Named
 
 
 class Proposal(NamedTuple):

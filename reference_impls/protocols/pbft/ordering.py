@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from reference_impls.protocols.kv_store import Command, Result
 from reference_impls.protocols.multi_paxos.machine import NO_OP, digest_of
 from reference_impls.protocols.pbft.checkpoints import Checkpoints
 from reference_impls.protocols.pbft.messages import Commit, Prepare, Prepared, PrePrepare, Proposal, Reply, Request
 from reference_impls.protocols.pbft.replica import CHECKPOINT
 from reference_impls.runtime import effects
 from reference_impls.runtime.effects import Note, Persist
+from reference_impls.workloads.kv_store import Command, Result
 
 
 class Ordering(Checkpoints):

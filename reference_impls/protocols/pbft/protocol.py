@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.pbft.client import PbftClient
 from reference_impls.protocols.pbft.messages import Request
 from reference_impls.protocols.pbft.mutants import BUGS
@@ -11,6 +10,7 @@ from reference_impls.protocols.pbft.strategies import STRATEGIES
 from reference_impls.runtime.byzantine import settings
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Design
+from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.kv_workload import KvClients
 
 

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.replica import Replica, Stamp, Update
-from reference_impls.protocols.store_messages import Named
 from reference_impls.runtime.effects import Send
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Named
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from reference_impls.protocols.kv_store import Command
+from reference_impls.workloads.kv_store import Command
 
 
 class Configuration(NamedTuple):

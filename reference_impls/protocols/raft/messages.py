@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.log import Entry, Snapshot
+from reference_impls.workloads.kv_store import Command
 
 
 class RequestVote(NamedTuple):

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.administrator import readers_and_writers
 from reference_impls.protocols.raft.log import Configuration, Entry, Snapshot
 from reference_impls.protocols.raft.messages import PreVote, RequestVote
@@ -17,6 +16,7 @@ from reference_impls.protocols.raft.node import RaftNode
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.plan import Bug, by_name
+from reference_impls.workloads.kv_store import Command
 from tracekit.protocols import Mutant
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.elections import Elections
 from reference_impls.protocols.raft.log import Configuration, Entry, Log
 from reference_impls.protocols.raft.membership import Membership
@@ -32,6 +31,7 @@ from reference_impls.protocols.raft.server import HEARTBEAT, LEADER
 from reference_impls.protocols.raft.snapshots import Snapshots
 from reference_impls.runtime.effects import Effect, Note, Persist, SetTimer
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
 
 
 class RaftNode(Elections, Replication, Snapshots, Membership, Reads):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT, LEADER, Server
+from reference_impls.workloads.kv_store import Command
 
 DRIFT = 1.01
 """The clock assumption of leases: while one clock advances by t, no other one advances by more than 1.01 t."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.log import Configuration, Entry
 from reference_impls.protocols.raft.messages import AppendEntries, AppendEntriesResponse
 from reference_impls.protocols.raft.server import HEARTBEAT, LEADER, Server
 from reference_impls.runtime.effects import CancelTimer, Note, SetTimer
+from reference_impls.workloads.kv_store import Command
 
 MOST_ENTRIES = 100
 """How many entries one AppendEntries carries at most."""

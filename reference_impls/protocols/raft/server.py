@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.kv_store import Command, KvStore
 from reference_impls.protocols.raft.log import Configuration, Entry, Log, Snapshot
 from reference_impls.protocols.raft.messages import ClientResponse
 from reference_impls.runtime.effects import Effect, Message, Note, Persist, Reply, Send
+from reference_impls.workloads.kv_store import Command, KvStore
 
 MILLISECOND = 1_000_000
 ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)

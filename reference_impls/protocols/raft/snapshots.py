@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from reference_impls.protocols.kv_store import KvStore
 from reference_impls.protocols.raft.log import Snapshot
 from reference_impls.protocols.raft.messages import InstallSnapshot, InstallSnapshotResponse
 from reference_impls.protocols.raft.server import LEADER, Server
+from reference_impls.workloads.kv_store import KvStore
 
 
 class Snapshots(Server):

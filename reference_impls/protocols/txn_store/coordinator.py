@@ -7,8 +7,6 @@ from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from reference_impls.protocols.kv_store import Command
-from reference_impls.protocols.store_messages import Response
 from reference_impls.protocols.txn_store.disk import Disk
 from reference_impls.protocols.txn_store.messages import (
     Answer,
@@ -23,6 +21,8 @@ from reference_impls.protocols.txn_store.messages import (
 )
 from reference_impls.runtime.effects import CancelTimer, Effect, Reply, Send, SetTimer
 from reference_impls.runtime.network import MILLISECOND
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Response
 
 RETRY = 60 * MILLISECOND
 TRIES = 5

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from reference_impls.protocols.store_messages import Named
+from reference_impls.workloads.store_messages import Named
 
 Rows = tuple[tuple[int, int], ...]
 """Keys with their values."""

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any
 
-from reference_impls.protocols.store_messages import Request
 from reference_impls.protocols.txn_store.coordinator import Coordinator
 from reference_impls.protocols.txn_store.disk import Disk
 from reference_impls.protocols.txn_store.messages import Answer, Begin, Certify, Finish, Prepare, Read, Refusal
@@ -14,6 +13,7 @@ from reference_impls.protocols.txn_store.oracle import Certifier, Oracle
 from reference_impls.protocols.txn_store.shard import LockingShard, Shard, SnapshotShard
 from reference_impls.runtime.effects import Effect, Note, Send
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.store_messages import Request
 
 CONTROLS: Mapping[str, tuple[type[Shard], type[Oracle]]] = {
     "2pl": (LockingShard, Oracle),

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from reference_impls.protocols.store_messages import Request
 from reference_impls.protocols.txn_store.mutants import BUGS
 from reference_impls.protocols.txn_store.node import CONTROLS, StoreNode
 from reference_impls.runtime.faults import FAULTS
 from reference_impls.runtime.plan import Design
 from reference_impls.workloads.kv_workload import KvClients
 from reference_impls.workloads.rows import TRANSACTIONS
+from reference_impls.workloads.store_messages import Request
 from tracekit.protocols import Setting
 
 SNAPSHOT = tuple(f"isolation.{level}" for level in ("read-*", "causal", "*snapshot"))

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-from reference_impls.protocols.kv_store import Command
+from reference_impls.workloads.kv_store import Command
 
 
 class Named:
