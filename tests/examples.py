@@ -31,7 +31,7 @@ WIDTH = 100
 KINDS = {kind.label for kind in Kind}
 
 
-def recording(text: str) -> Trace:
+def recording(text: str, complete: bool = True) -> Trace:
     """The trace that a text describes; processes in the order in which they appear."""
     run, rows = Run(), []
     for line in filter(None, map(str.strip, text.splitlines())):
@@ -48,7 +48,7 @@ def recording(text: str) -> Trace:
     builder = TraceBuilder(tuple(dict.fromkeys(row["process"] for row in rows if row["kind"] != "fault")), run)
     for row in rows:
         builder.add(row)
-    return builder.build()
+    return builder.build(complete=complete)
 
 
 def _value(text: str) -> Any:

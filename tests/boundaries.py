@@ -1,0 +1,70 @@
+"""Boundary cases as text. ``testdata/CHECK.txt`` holds those of one check, separated by blank lines:
+
+    # Two leaders in different terms are fine.                  what the case shows
+    --complete                                                  options, if any
+    n1 raft.become_leader raft.term=1                           events, as in tests/examples.py
+    n2 raft.become_leader raft.term=2
+    ----
+    holds                                                       the expected result
+
+The result is ``holds``, ``unknown``, ``not-applicable``, or a line ``violated: ANOMALY at EVENT`` for each violation.
+A last line ``assumption broken`` says that the check reports a broken assumption of the protocol.
+
+Options:
+
+    --complete          every process is declared recorded from start to end
+    --cut               the file has no end marker
+    --skew 5ms, --settle 1s, --never EXPR, --inevitable EXPR, --monitor FILE.py      as on the command line
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import tracekit
+from tests.examples import recording
+
+TESTS = Path(__file__).parent
+
+
+@dataclass(frozen=True)
+class Case:
+    file: Path
+    line: int
+    title: str
+    text: str
+    expected: str
+
+    @property
+    def check(self) -> str:
+        return self.file.stem
+
+    def result(self) -> str:
+        """What the check finds, in the form of `expected`."""
+        options = [shlex.split(line) for line in self.text.splitlines() if line.startswith("--")]
+        keywords = {name.removeprefix("--"): value[0] if value else True for name, *value in options}
+        if "monitor" in keywords:
+            keywords["monitors"] = self.file.parent / keywords.pop("monitor")
+        trace = recording(self.text, complete=not keywords.pop("cut", False))
+        found = [c for c in tracekit.analyze(trace, check=self.check, **keywords).checks if c.check == self.check]
+        if not found:
+            return "not-applicable"
+        lines = [f"violated: {v.anomaly} at {v.events[-1].event}" for v in found[0].violations]
+        lines = lines or [found[0].verdict]
+        if found[0].broken_assumptions:
+            lines.append("assumption broken")
+        return "\n".join(lines)
+
+
+def cases(folder: Path = TESTS) -> Iterator[Case]:
+    for file in sorted(folder.glob("**/testdata/*.txt")):
+        content = file.read_text("utf-8")
+        for block in re.finditer(r"(?m)(?:^.+\n?)+", content):
+            line = content.count("\n", 0, block.start()) + 1
+            parts = re.fullmatch(r"((?:#.*\n)+)((?:.+\n)+)----\n((?:.+\n?)+)", block[0])
+            assert parts, f"{file}:{line}: a case is a comment, events, ---- and the result"
+            yield Case(file, line, parts[1], parts[2], parts[3].strip())
