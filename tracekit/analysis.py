@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
@@ -17,6 +18,7 @@ from tracekit.isolation.levels import on_request
 from tracekit.registry import check_names, checks_about, monitor_checks, select_checks
 from tracekit.results import CheckResult, Result, TraceSummary, Verdict
 from tracekit.rules.check import Check
+from tracekit.rules.gaps import Gaps
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -87,11 +89,7 @@ def analyze(
         rests_on=_rests_on(execution, results),
         not_checked=_not_checked(applicable, execution, left, len(applicable) - len(chosen)),
         ladder=ladder.summary(results),
-        broken_assumptions=tuple(
-            dict.fromkeys(
-                [*execution.trace.run.broken_assumptions, *(b for r in results for b in r.broken_assumptions)]
-            )
-        ),
+        broken_assumptions=_broken_assumptions(execution.trace.run, results),
         seconds=time.perf_counter() - started,
         tool=TOOL,
         command=command,
@@ -125,7 +123,7 @@ def _outcomes(
         if answer is not None:
             found[name] = answer
         elif interrupted:
-            found[name] = CheckResult(reasons=("interrupted before it began",))
+            found[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted before it began"),))
         elif name not in required and (applicable[name].search or cost > spare_s):
             left.append(name)
         else:
@@ -137,7 +135,7 @@ def _outcomes(
                 found[name] = stopped.result
             except KeyboardInterrupt:
                 interrupted = True
-                found[name] = CheckResult(reasons=("interrupted",))
+                found[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted"),))
     for name in models & applicable.keys():
         # What a weaker model shows to be wrong is wrong for all above it, however hard they are to decide.
         if name not in found or found[name].verdict is Verdict.UNKNOWN:
@@ -152,7 +150,8 @@ def _doubted(result: CheckResult, run: Run) -> CheckResult:
     if not questions:
         return result
     suspects = [f"suspected: {violation.summary}" for violation in result.violations[:1]]
-    reasons = (*questions, *suspects) if result.required else ("the mapping has an open question",)
+    sentences = (*questions, *suspects) if result.required else ("the mapping has an open question",)
+    reasons = tuple(Statement(Why.OPEN_QUESTION, sentence) for sentence in sentences)
     return replace(
         result, violations=(), violations_total=0, suspected=result.violations, certificate=None, implied_by=None,
         remark="", reasons=reasons, tried=("answer the question in the mapping, and delete any line that asks it",),
@@ -182,7 +181,7 @@ def _with_promise(results: list[CheckResult], model: str) -> list[CheckResult]:
     unknown = CheckResult(
         check=name,
         required=True,
-        reasons=("it is expected, but the run has no operations that it examines",),
+        reasons=(Statement(Why.NOTHING_EXAMINED, "it is expected, but the run has no operations that it examines"),),
         tried=("add the clients' logs, with --join", f"tracekit explain {name}"),
     )
     return [*(result for result in results if result.check != name), unknown]
@@ -190,7 +189,7 @@ def _with_promise(results: list[CheckResult], model: str) -> list[CheckResult]:
 
 def _unknown_claims(claims: Sequence[str]) -> list[CheckResult]:
     """Claims that name no check: mistyped, or of another version. What was promised and not examined is no pass."""
-    why = "the run claims it, and no check of this tracekit has that name"
+    why = Statement(Why.UNKNOWN_CLAIM, "the run claims it, and no check of this tracekit has that name")
     return [
         CheckResult(check=claim, required=True, reasons=(why,))
         for claim in claims
@@ -211,13 +210,14 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
     except MemoryError as error:  # what one check cannot hold costs no other's verdict
-        outcome = CheckResult(reasons=(f"it takes more memory than there is: {error}".removesuffix(": "),))
+        sentence = "it takes more memory than there is" + (f": {error}" if str(error) else "")
+        outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence),))
     return replace(outcome, seconds=time.perf_counter() - started)
 
 
 def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]:
     """Why the check cannot read what it needs."""
-    return tuple(reason for name in candidate.columns if (reason := execution.unusable(name)))
+    return tuple(Statement(Why.FIELD_MISSING, why) for name in candidate.columns if (why := execution.unusable(name)))
 
 
 def _summary(trace: Trace) -> TraceSummary:
@@ -255,25 +255,33 @@ def title(trace: Trace) -> str:
 
 
 def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str, ...]:
-    """What the verdicts suppose, each said once."""
+    """What the verdicts assume, each said once."""
+    assumptions = [*_assumed_of_recording(execution), *(one for result in results for one in result.rests_on)]
+    return tuple(dict.fromkeys(assumptions))
+
+
+def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     trace = execution.trace
-    phrases = []
     if "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()):
-        phrases.append(execution.happens_before.words)
-    gaps = len(execution.program_order.gaps(trace))
-    if gaps:
-        phrases.append(f"gaps in seq, where events were not recorded: {gaps:,}")
-    if not trace.run.coverage:
-        phrases.append(f"coverage: the recording is whole{' otherwise' if gaps else ''} (assumed)")
-    if not trace.complete:
-        phrases.append("the file is not marked complete: its end may be missing")
-    same_place = len(execution.program_order.repeated(trace))
-    if same_place:
-        have = "event has" if same_place == 1 else "events have"
-        phrases.append(f"{same_place:,} {have} the place (process:seq) of another event: taken in file order")
-    phrases += trace.inferred
-    phrases += [phrase for r in results for phrase in r.rests_on]
-    return tuple(dict.fromkeys(phrases))
+        yield Statement(Assumed.ORDER, execution.happens_before.words)
+    gaps = execution.derive(Gaps)
+    if jumps := len(gaps.rows_after_gap):
+        yield Statement(Assumed.COVERAGE, f"gaps in seq, where events were not recorded: {jumps:,}")
+    if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
+        yield Statement(Assumed.COVERAGE, f"coverage: the recording is whole{' otherwise' if jumps else ''} (assumed)")
+    if not gaps.marked_complete:
+        yield Statement(Assumed.COVERAGE, "the file is not marked complete: its end may be missing")
+    if repeated := len(execution.program_order.repeated(trace)):
+        events = "1 event has" if repeated == 1 else f"{repeated:,} events have"
+        yield Statement(Assumed.ORDER, f"{events} the place (process:seq) of another event: taken in file order")
+    for phrase in trace.inferred:
+        yield phrase if isinstance(phrase, Statement) else Statement(Assumed.READER, phrase)
+
+
+def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, ...]:
+    """Those that the recorder knew of, and those that the checks found."""
+    declared = [Statement(Assumed.FAULTS, phrase) for phrase in run.broken_assumptions]
+    return tuple(dict.fromkeys([*declared, *(one for result in results for one in result.broken_assumptions)]))
 
 
 def _not_checked(

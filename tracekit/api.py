@@ -1,18 +1,20 @@
-"""tracekit.analyze(): the command of that name, for Python. docs/python.md shows it at work."""
+"""tracekit.analyze(): the command of that name, for Python. docs/python.md shows how to use it."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, get_args
+from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, cast, get_args, overload
 
 from tracekit import analysis
 from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution, Options
 from tracekit.history.models.choice import parse_model
+from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
+from tracekit.inputs.settings import Settings as RunSettings
 from tracekit.inputs.values import Source, trace_of
 from tracekit.results import Result
 
@@ -21,15 +23,25 @@ if TYPE_CHECKING:
 
 Names = str | Sequence[str]
 Duration = str | float | timedelta
-"""``"5ms"``, or seconds."""
+"""``"5ms"``, or a number of seconds."""
 Causality = Literal["sessions", "messages", "both"]
 
 KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="}
-"""What the places of errors are called in Python."""
+"""How errors spell an option of the command line in Python."""
+OPTION_FIELDS = {
+    "model": "model",
+    "skew": "skew_ns",
+    "budget": "budget_s",
+    "never": "never",
+    "inevitable": "inevitable",
+    "causality": "causality",
+    "monitors": "monitors",
+}
+"""The field of `Options` that a keyword sets."""
 
 
 class Settings(TypedDict, total=False):
-    """The keywords of `analyze`, which describes them, and of all that call it."""
+    """The keywords of `analyze`, which describes them, and of every function that calls it."""
 
     model: object
     checks: Names
@@ -45,102 +57,133 @@ class Settings(TypedDict, total=False):
     budget: Duration
     complete: bool
     settle: Duration
+    options: Options | None
+    command: str
+    progress: analysis.Progress | None
 
 
-def analyze(source: Source, **settings: Unpack[Settings]) -> Result:
-    """Checks one run. A violation is a value of the result, never an exception.
+@overload
+def analyze(source: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
+@overload
+def analyze(*, trace: Source | Execution, **settings: Unpack[Settings]) -> Result: ...
+def analyze(source: Source | Execution | None = None, **settings: Any) -> Result:
+    """Checks one run. A violation is part of the result, never an exception.
 
     Parameters
     ----------
-    source: a path or the name of a sample; the logs of one run, as paths, folder or glob; a `Trace`; a pandas or Arrow
-        table of events or of operations; or operations ``(client, f, key, value, start, end)``, see `Operation`.
-    model: what the operations work on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
-        and `step` (docs/models.md). Default: what the run declares, else inferred from the operations.
-    checks: a name or glob, or several: these decide. Default: those that the run claims, else the usual ones.
+    source: a path or the name of a sample; the logs of one run, as paths, a folder or a glob; a `Trace` or an
+        `Execution`; a pandas or Arrow table of events or of operations; or a list of operations
+        ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
+    model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
+        and `step` (docs/models.md). Default: what the run declares, or else inferred from the operations.
+    checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the usual ones.
     check: the same, as the command line spells it.
-    expect: a consistency model or an isolation level that is required: ``"causal"``, ``"serializable"``.
-    everything: measure the other checks too, although `checks` or `expect` is given.
-    never, inevitable: expressions that no global state may fulfil; that every ordering must pass through.
+    expect: a consistency model or an isolation level to require: ``"causal"``, ``"serializable"``.
+    everything: also run the other checks, even if `checks` or `expect` is given.
+    never, inevitable: expressions that no global state may satisfy, and that every ordering must pass through.
     monitors: your own rules and specifications, or the files that define them (docs/monitors.md).
-    format: of files: a name, or the path of a mapping; one for each kind of file. Default: recognised by content.
+    format: a format's name or a mapping's path, one for each kind of file. Default: recognised by content.
     causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
     skew: how far the recorders' clocks may differ: ``"5ms"``, a timedelta, or seconds. Default: 0.
-    budget: work that each search may do, as the time that it usually takes. Default: 60 s.
-    complete: the source holds the whole run; no event is missing.
+    budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
+    complete: the source holds the whole run, and no event is missing.
     settle: how long the run was left idle at its end.
+    options: several of these settings as one `Options` value. Keywords override it.
+    command: stored in the result, as the command that produced it.
+    progress: called before each check with its name, the number of checks done, and their total.
 
     Raises
     ------
-    TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320 for another wrong
+    TracekitError: TK1xx and TK2xx for files; TK301 and TK302 for an unknown check or model; TK320 for any other wrong
         argument; TK321 for an operation that cannot be read.
     """
+    if source is None and "trace" in settings:
+        source = settings.pop("trace")
+    keywords = cast(Settings, settings)
     try:
-        execution = execution_of(source, settings)
+        execution = execution_of(cast(Source, source), keywords)
         result = analysis.analyze(
             execution,
-            check=patterns_of(settings),
-            expect=settings.get("expect"),
-            everything=settings.get("everything", False),
+            check=patterns_of(keywords),
+            expect=keywords.get("expect"),
+            everything=keywords.get("everything", False),
+            command=keywords.get("command", ""),
+            progress=keywords.get("progress"),
         )
     except TracekitError as error:
         error.at = KEYWORDS.get(error.at or "", error.at)
         raise
-    # A new one, so that the result keeps the events alive, but not all that the checks derived from them.
+    # A new execution keeps the events alive, but not everything that the checks derived from them.
     return replace(result, execution=Execution(execution.trace, execution.options))
 
 
-def result_of(source: Result | Source, settings: Settings) -> Result:
-    """A result as it is; else `analyze`. Raises TracekitError TK320 for settings that come too late to count."""
+def result_of(source: Result | Source | Execution, keywords: Settings) -> Result:
+    """A result as it is, or else `analyze`. Raises TracekitError TK320 for keywords that come too late to count."""
     if not isinstance(source, Result):
-        return analyze(source, **settings)
-    for name in settings:
+        return analyze(source, **keywords)
+    for name in keywords:
         raise TracekitError("TK320", "a result takes no keywords", at=f"{name}=", help="give them to tracekit.analyze")
     return source
 
 
-def execution_of(source: Source, settings: Settings) -> Execution:
-    """The run as the settings describe it, not yet checked. Raises as `analyze`."""
-    options = options_of(settings)
-    settle = _seconds(settings["settle"], "settle=") if "settle" in settings else None
-    trace = trace_of(source, names(settings.get("format")))
-    return Execution(trace.declaring(settings.get("complete", False), settle), options)
+def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
+    """The run as the keywords describe it, not yet checked. Raises as `analyze` does."""
+    settings = settings_of(keywords)
+    base = keywords.get("options") or (source.options if isinstance(source, Execution) else Options())
+    given = {field: getattr(settings.options, field) for name, field in OPTION_FIELDS.items() if name in keywords}
+    options = replace(base, **given)
+    if not isinstance(source, Execution):
+        return Execution(trace_of(source, settings), options)
+    if options == source.options and not settings.complete and settings.settle is None:
+        return source  # with all that the caller has already derived from it
+    return Execution(trace_of(source.trace, settings), options)
 
 
-def options_of(settings: Settings) -> Options:
-    """The settings that checks read. Raises TracekitError for a mistake in them."""
+def settings_of(keywords: Settings) -> RunSettings:
+    """Python's keywords as the settings that the command line has too. Raises TracekitError for a wrong keyword."""
     known = list(Settings.__annotations__)
-    for name in sorted(settings.keys() - known):
+    for name in sorted(keywords.keys() - known):
         raise TracekitError("TK320", f"there is no keyword {name}", want=", ".join(nearest(name, known) or known))
-    causality = settings.get("causality", Options.causality)
+    causality = keywords.get("causality", Options.causality)
     if causality not in get_args(Causality):
         want = ", ".join(get_args(Causality))
         raise TracekitError("TK320", "unknown kind of causality", at="causality=", found=repr(causality), want=want)
-    model = settings.get("model")
-    if isinstance(model, str):
-        parse_model(model, at="model=")
-    elif model is not None:
-        model = model_of(model, getattr(model, "__name__", type(model).__name__), at="model=")
-    monitors = settings.get("monitors") or ()
-    return Options(
-        model=model,
-        skew_ns=round(_seconds(settings.get("skew", 0), "skew=") * 1e9),
-        budget_s=_seconds(settings.get("budget", Options.budget_s), "budget="),
-        never=names(settings.get("never")),
-        inevitable=names(settings.get("inevitable")),
+    monitors = keywords.get("monitors") or ()
+    return RunSettings(
+        check=patterns_of(keywords),
+        all=keywords.get("everything", False),
+        never=names(keywords.get("never")),
+        inevitable=names(keywords.get("inevitable")),
+        monitor=tuple(monitors) if isinstance(monitors, Sequence) and not isinstance(monitors, str) else (monitors,),
+        from_=names(keywords.get("format")),
+        model=_model(keywords.get("model")),
+        expect=keywords.get("expect"),
         causality=causality,
-        monitors=tuple(monitors) if isinstance(monitors, Sequence) and not isinstance(monitors, str) else (monitors,),
+        skew=_seconds(keywords.get("skew", 0), "skew="),
+        budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
+        complete=keywords.get("complete", False),
+        settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
     )
 
 
-def patterns_of(settings: Settings) -> tuple[str, ...]:
+def patterns_of(keywords: Settings) -> tuple[str, ...]:
     """The checks that are asked for, under either spelling."""
-    return names(settings.get("checks")) + names(settings.get("check"))
+    return names(keywords.get("checks")) + names(keywords.get("check"))
 
 
 def names(given: Any) -> tuple[str, ...]:
     """One name or path, several, or None, as a tuple."""
     several = hasattr(given, "__iter__") and not isinstance(given, str)
     return () if given is None else tuple(map(str, given if several else [given]))
+
+
+def _model(given: object) -> str | Model | None:
+    if given is None:
+        return None
+    if isinstance(given, str):
+        parse_model(given, at="model=")
+        return given
+    return model_of(given, getattr(given, "__name__", type(given).__name__), at="model=")
 
 
 def _seconds(given: Duration, at: str) -> float:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
+from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import code_of
 from tracekit.errors import CheckFailed, TracekitError, nearest
@@ -152,6 +153,7 @@ def _tie(edge: Edge, next_to_it: bool) -> str:
     return edge.reason if next_to_it else f"{edge.reason} ({edge.start})"
 
 
+@rejects_old_order(suspected=bool)
 @dataclass(frozen=True)
 class CheckResult:
     """What one check found. A check fills in what it found; the analysis adds name, seconds and whether it counts.

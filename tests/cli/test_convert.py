@@ -72,7 +72,7 @@ class TestMistakes:
         [
             (["n1.jsonl", "-o", "run"], "error[TK304]"),
             (["n1.jsonl", "-o", "run.parquet", "--to", "shivis"], "shiviz"),
-            (["n1.jsonl", "n1.jsonl", "-o", "run.parquet"], "error[TK208]"),
+            (["n1.jsonl", "copy.jsonl", "-o", "run.parquet"], "error[TK208]"),
             (["n1.jsonl", "none.jsonl", "-o", "run.parquet"], "error[TK101]"),
             (["n1.jsonl", "-o", "no/folder/run.csv"], "error[TK109]"),
             (["n1.jsonl", "-o", "./n1.jsonl"], "error[TK305]"),
@@ -82,6 +82,7 @@ class TestMistakes:
     )
     def test_told(self, tracekit: Run, logs: Path, arguments: list[str], words: str) -> None:
         before = (logs / "n1.jsonl").read_bytes()
+        (logs / "copy.jsonl").write_bytes(before)
         done = tracekit("convert", *arguments)
         assert done.returncode == 2
         assert words in done.stderr

@@ -20,9 +20,10 @@ from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.formats.zookeeper import server_log as zookeeper_log
 from tracekit.formats.zookeeper import txnlog as zookeeper_txnlog
+from tracekit.inputs.grouping import group_into_runs
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels.engine import kernels
-from tracekit.trace.join import join, runs_of
+from tracekit.trace.join import join
 
 ENSEMBLE = Path(__file__).parents[2] / "docs/examples/zookeeper"
 FIRST = "zk1/version-2/log.100000001"
@@ -49,7 +50,7 @@ def copy(tmp_path: Path) -> Path:
 
 
 def outcome(folder: Path) -> tuple[int, set[str]]:
-    (files,) = runs_of([read_trace(path) for path in sorted(folder.iterdir())])
+    (files,) = group_into_runs([read_trace(path) for path in sorted(folder.iterdir())])
     result = analyze(join(files))
     return result.exit_code, {violation.anomaly for check in result.checks for violation in check.violations}
 

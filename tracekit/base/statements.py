@@ -76,6 +76,8 @@ class Assumed(Code):
     """Which variant of a protocol or clock the system follows."""
     READER = "reader"
     """Something that the reader of the file inferred."""
+    SETTINGS = "settings"
+    """What a settings file sets for the run."""
 
 
 class Link(Code):

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.nesting import parse_shallow
 from tracekit.base.words import as_json, count
 from tracekit.ci.outcome import CheckedRun
 from tracekit.errors import TracekitError
@@ -103,7 +104,7 @@ class Baseline:
 def read_baseline(path: Path, create: bool = False) -> Baseline:
     """create: a file that is not there is an empty baseline. Raises TracekitError TK344 for anything else amiss."""
     try:
-        raw = json.loads(path.read_bytes())
+        raw = parse_shallow(json.loads, path.read_bytes())
     except FileNotFoundError:
         if create:
             return Baseline(path, [])

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
 from tracekit.inputs.paths import relative
@@ -128,7 +129,7 @@ class CheckedRun:
         checks = [remaining.get(c.check, c) for c in self.result.required if c.verdict is not Verdict.NOT_APPLICABLE]
         nothing = CheckResult(
             check="nothing-examined",
-            reasons=("no required check examined anything",),
+            reasons=(Statement(Why.NOTHING_EXAMINED, "no required check examined anything"),),
             tried=("tracekit explain mapping, for the fields that checks read",),
         )
         return [self._case(check) for check in causes_first(checks) or [nothing]]

@@ -16,7 +16,7 @@ from click.core import ParameterSource
 
 from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
-from tracekit.cli.text import Seconds, colour_option, progress, spare_pandas, status, style, width, writable
+from tracekit.cli.text import Seconds, colour_option, read_with_progress, spare_pandas, status, style, width, writable
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from tracekit.ci.outcome import Outcome
     from tracekit.execution import Execution
     from tracekit.inputs.config import Config
-    from tracekit.inputs.runs import Inputs
     from tracekit.results import Result
     from tracekit.trace.trace import Trace
 
@@ -164,19 +163,20 @@ def command(
     """  # fmt: skip
     from tracekit.ci.log import describe_run, summarize
     from tracekit.ci.outcome import CheckedRun, Outcome
-    from tracekit.inputs.runs import Inputs
+    from tracekit.inputs.paths import find_files
+    from tracekit.inputs.runs import read_runs, unjoined_logs
 
     shown, files = _destinations(outputs)
     config = _config(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
-    inputs = Inputs(config)
-    inputs.find(traces)
-    _protect(inputs, known, report, [file for _, file in files])
+    sources = find_files(traces)
+    _protect(sources.paths, config, known, report, [file for _, file in files])
     spare_pandas()
-    runs = inputs.runs(_read)
-    for path, why in inputs.skipped.items():
-        _warn(clean(f"note: {path} is skipped: {why}"))
-    if alone := inputs.alone(runs):
+    inputs = read_runs(sources, config, read_with_progress)
+    runs = inputs.runs
+    for note in inputs.notes:
+        _warn(clean(note))
+    if alone := unjoined_logs(runs, config):
         _warn(f"note: {len(alone)} logs of one process each are checked apart. If they are one run, add --join")
     for error in inputs.errors.values():
         _warn(str(error))
@@ -271,12 +271,14 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
     return read_baseline(Path(file), create=update)
 
 
-def _protect(inputs: Inputs, baseline: Baseline | None, report: str | None, files: Sequence[str]) -> None:
+def _protect(
+    paths: Sequence[str], config: Config, baseline: Baseline | None, report: str | None, files: Sequence[str]
+) -> None:
     """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
     from tracekit.trace.output import same_file
 
-    config, hint = inputs.config, "write to another file"
-    reads = {str(config.path), *inputs.files, *(name for path in inputs.files for name in config.settings(path).files)}
+    hint = "write to another file"
+    reads = {str(config.path), *paths, *(name for path in paths for name in config.settings(path).files)}
     reads |= {str(baseline.path)} if baseline else set()
     writes = [("--format", file) for file in files] + ([("--report", report)] if report else [])
     for k, (option, file) in enumerate(writes):
@@ -287,13 +289,6 @@ def _protect(inputs: Inputs, baseline: Baseline | None, report: str | None, file
             raise TracekitError("TK345", "two outputs have the same file", at=option, found=file, help=hint)
 
 
-def _read(path: str, format_names: Sequence[str]) -> list[Trace]:
-    from tracekit.inputs.reading import read_traces
-
-    with progress(f"reading {Path(path).name}") as advance:
-        return read_traces(path, format_names, advance)
-
-
 def _judge(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, Execution]:
     from tracekit.analysis import analyze
     from tracekit.execution import Execution
@@ -302,7 +297,7 @@ def _judge(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, 
     ready = len(trace) < COMPILE_FROM or has_compiled()
     once = "" if ready else "   (tracekit may also compile: once, some ten seconds)"
     settings = config.settings(*paths)
-    execution = Execution(settings.declare(trace), settings.options)
+    execution = Execution(trace, settings.options)
     with status(f"checking {Path(trace.path or 'the run').name}") as say:
         result = analyze(
             execution,

@@ -63,9 +63,7 @@ def command(
 ) -> None:
     """Convert logs into another format. Several inputs are joined as the logs of one run."""
     from tracekit.base.words import clean, count
-    from tracekit.formats.tracing.span_files import merge_traced
-    from tracekit.inputs.reading import read_span_files
-    from tracekit.trace.join import join
+    from tracekit.inputs.paths import find_files
     from tracekit.trace.output import same_file
 
     if infer:
@@ -77,7 +75,7 @@ def command(
     if not output:
         raise click.UsageError("Missing option '-o' / '--output'.")
     export = _export(output, target)
-    if any(same_file(source, output) for source in (*sources, *format_names)):
+    if any(same_file(source, output) for source in (*find_files(sources).paths, *format_names)):
         raise TracekitError("TK305", "the output is one of the inputs", at=output, help="write to another file")
     if where and around:
         raise click.UsageError("--around and --where cannot be combined")
@@ -86,8 +84,7 @@ def command(
             "TK304", f"{export.name} holds whole runs only", at="--where" if where else "--around",
             want="--to mermaid, dot, graphml or perfetto", help="a part of a run may show false violations",
         )  # fmt: skip
-    logs = read_span_files(sources, format_names) or [read_one(source, format_names) for source in sources]
-    trace = join(merge_traced(logs))
+    trace = read_one(sources, format_names)
     events = f"{count(len(trace), 'event')} of {count(len(trace.processes), 'process')}"
     with status(f"writing {output}"):
         if export.window is not None and (where or around):

@@ -69,7 +69,7 @@ def command(
         raise click.UsageError("--around, --where and --possibly cannot be combined")
     if browser and (where is not None or expression is not None):
         raise click.UsageError("--browser cannot be combined with --where or --possibly; the page has its own search")
-    execution = Execution(read_one(trace, (format_name,) if format_name else ()), Options(skew_ns=round(skew * 1e9)))
+    execution = Execution(read_one([trace], (format_name,) if format_name else ()), Options(skew_ns=round(skew * 1e9)))
     if browser:
         _serve(execution, around)
         return 0

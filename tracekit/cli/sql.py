@@ -14,7 +14,7 @@ import click
 
 from tracekit.base.words import clean, clean_json, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
-from tracekit.cli.text import spare_pandas
+from tracekit.cli.text import read_one
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -62,9 +62,8 @@ def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -
     from tracekit.api import KEYWORDS, Settings
     from tracekit.queries import answering
 
-    spare_pandas()
     try:
-        with answering(traces, query, cast(Settings, settings)) as answer:
+        with answering(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 sys.stdout.write(clean(text, lines=True) if sys.stdout.isatty() else text)
             sys.stdout.flush()

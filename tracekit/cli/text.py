@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from tracekit.base.words import parse_duration
+from tracekit.base.words import clean, parse_duration
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -146,19 +146,30 @@ def spare_pandas() -> None:
         sys.meta_path.remove(refuses)
 
 
-def read_one(source: str, format_names: Sequence[str]) -> Trace:
-    """The one execution of a file, with progress. Raises TracekitError TK206 where it holds several."""
+def read_with_progress(path: str, format_names: Sequence[str]) -> list[Trace]:
+    """The executions in a file, with a progress bar."""
     from tracekit.inputs.reading import read_traces
 
+    with progress(f"reading {Path(path).name}") as advance:
+        return read_traces(path, format_names, advance)
+
+
+def read_one(sources: Sequence[str], format_names: Sequence[str] = ()) -> Trace:
+    """The one run in some files, with progress and notes on standard error. Raises as `read_run`."""
+    from tracekit.inputs.reading import stored_history
+    from tracekit.inputs.runs import read_run
+    from tracekit.inputs.settings import Settings
+
+    def note(line: str) -> None:
+        click.echo(clean(line), err=True)
+
     spare_pandas()
-    with progress(f"reading {source}") as advance:
-        traces = read_traces(source, format_names, advance)
-    if len(traces) != 1:
-        raise TracekitError(
-            "TK206",
-            "the file holds several executions; this command takes one",
-            at=source,
-            found=f"{len(traces)} executions",
-            help="tracekit analyze judges each of them",
-        )
-    return traces[0]
+    settings = Settings(from_=tuple(format_names))
+    try:
+        return read_run(sources, settings, note, read_with_progress)
+    except TracekitError as error:
+        history = stored_history(Path(sources[0]))
+        if error.code != "TK206" or history is None:
+            raise
+        note(f"note: {sources[0]} holds several runs; only {history.name} is read")
+        return read_run([str(history)], settings, note, read_with_progress)

@@ -12,9 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.nesting import parse_shallow
+from tracekit.base.statements import Assumed, Statement
+from tracekit.base.usercode import names_file
 from tracekit.base.words import parse_duration
 from tracekit.errors import TracekitError, nearest
-from tracekit.history.models.user import is_file
 from tracekit.inputs.paths import matches, relative
 from tracekit.inputs.reading import validate_format
 from tracekit.inputs.settings import Settings, overlay
@@ -56,9 +58,9 @@ class Config:
         """What the file sets for a run, as a phrase among its assumptions; nothing if it sets nothing."""
         written = self._merge(files, lambda section: section.written)
         used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
-        return (f"{self.path} sets {', '.join(used)}",) if used else ()
+        return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
-    def joined_by(self, file: str) -> Section | None:
+    def join_section(self, file: str) -> Section | None:
         """The section that says whether this file is joined with others, unless the command line does."""
         deciding = [section for section in self._matching([file]) if "join" in section.values]
         return deciding[-1] if deciding and "join" not in self.given else None
@@ -101,7 +103,7 @@ def read_config(path: Path, trusted: bool = True) -> Config:
 
     try:
         text = path.read_text("utf-8-sig")
-        table = tomllib.loads(text)
+        table = parse_shallow(tomllib.loads, text)
     except (OSError, ValueError) as error:
         found = error.strerror if isinstance(error, OSError) else str(error)
         hint = "correct the file, or do without it: --no-config"
@@ -173,7 +175,7 @@ class _Parser:
         if key == "causality" and value not in ("sessions", "messages", "both"):
             raise self.wrong(key, '"sessions", "messages" or "both"')
         text = self.text(key, value)
-        return self.code(key, text) if key == "model" and is_file(text) else text
+        return self.code(key, text) if key == "model" and names_file(text) else text
 
     def assumptions(self, facts: Any) -> Any:
         if not isinstance(facts, dict):

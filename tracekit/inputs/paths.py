@@ -6,6 +6,7 @@ import glob
 import os
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
@@ -20,8 +21,44 @@ OWN_OUTPUT = re.compile(
 )
 
 
-def expand(argument: str) -> dict[str, bool]:
-    """The paths that an argument means; True for those that merely lie in a folder, and so may be no recordings.
+@dataclass
+class Files:
+    """The files that some arguments mean.
+
+    Attributes
+    ----------
+    paths: all of them, each once.
+    named: those that an argument names or matches. The others merely lie in a folder, and need not be recordings.
+    folders: for each argument that means only folders, the files in them.
+    errors: by argument, why it means no file.
+    """
+
+    paths: list[str] = field(default_factory=list)
+    named: set[str] = field(default_factory=set)
+    folders: list[list[str]] = field(default_factory=list)
+    errors: dict[str, TracekitError] = field(default_factory=dict)
+
+
+def find_files(arguments: Sequence[str]) -> Files:
+    """Expands folders and globs. A file that is meant twice keeps its first name."""
+    files = Files()
+    names: dict[str, str] = {}
+    for argument in arguments:
+        try:
+            expanded = _expand(argument)
+        except TracekitError as error:
+            files.errors[argument] = error
+            continue
+        in_folder = {names.setdefault(os.path.realpath(path), path): inside for path, inside in expanded.items()}
+        files.named |= {path for path, inside in in_folder.items() if not inside}
+        if all(in_folder.values()):
+            files.folders.append(list(in_folder))
+    files.paths = list(names.values())
+    return files
+
+
+def _expand(argument: str) -> dict[str, bool]:
+    """The paths that an argument means, each with whether it merely lies in a folder.
 
     Raises
     ------

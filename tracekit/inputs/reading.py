@@ -158,14 +158,19 @@ STORED = ("history.edn", "history.txt", "jepsen.log")
 """Where Jepsen keeps a test's history, in the order of preference."""
 
 
+def stored_history(folder: Path) -> Path | None:
+    """The history in a folder where Jepsen stored a test."""
+    return next((folder / name for name in STORED if (folder / name).is_file()), None)
+
+
 def _history_in(folder: Path) -> Path:
-    found = [folder / name for name in STORED if (folder / name).is_file()]
-    if not found:
+    history = stored_history(folder)
+    if history is None:
         raise TracekitError(
             "TK101", "this is a folder without a history", at=str(folder), want=", ".join(STORED),
             help="name the files: tracekit analyze FILE...",
         )  # fmt: skip
-    return found[0]
+    return history
 
 
 def _named(name: str) -> Format:

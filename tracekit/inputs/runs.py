@@ -1,167 +1,213 @@
-"""From arguments to runs: every file is read with its settings, and the logs of one run are joined."""
+"""From files to runs. Every command and every Python function gets its runs from `read_runs`.
+
+Each file is read with its settings, stray files are skipped, the logs of one run are joined, and what the user
+declares about the run is applied.
+"""
 
 from __future__ import annotations
 
-import os
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
-from tracekit.inputs.paths import expand
-from tracekit.inputs.reading import read_span_files, suggest_mapping
+from tracekit.inputs.paths import Files, find_files
+from tracekit.inputs.reading import read_span_files, read_traces, suggest_mapping
+from tracekit.inputs.settings import Settings
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
-"""Such a file is never skipped: if it cannot be read, a test may have crashed while it recorded."""
+"""Such a file is never skipped: if it cannot be read, a test may have crashed while recording it."""
 
-Read = Callable[[str, Sequence[str]], list[Trace]]
+Reader = Callable[[str, Sequence[str]], list[Trace]]
+"""Reads the executions in a file, given the names of its possible formats."""
 Origins = dict[Trace, tuple[str, ...]]
 """Traces, each with the files that it was read from."""
 
 
 @dataclass
 class Inputs:
-    """What became of the arguments.
+    """What became of the files.
 
     Attributes
     ----------
-    files: see `expand`.
-    searched: for each argument that means folders, the files in them.
-    errors: by path; each one fails the command.
-    skipped: by path, the reason why a file is no recording.
+    runs: one trace for each run, ready to be checked.
+    errors: by path. Each one fails the command.
+    skipped: by path, why a file is not a recording.
     """
 
-    config: Config
-    files: dict[str, bool] = field(default_factory=dict)
-    searched: list[list[str]] = field(default_factory=list)
+    runs: Origins = field(default_factory=dict)
     errors: dict[str, TracekitError] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
 
-    def find(self, arguments: Sequence[str]) -> None:
-        """Expands folders and globs. A file that is meant twice is read once."""
-        names: dict[str, str] = {}
-        for argument in arguments:
+    @property
+    def notes(self) -> list[str]:
+        """One line for each skipped file."""
+        return [f"note: {path} is skipped: {why}" for path, why in self.skipped.items()]
+
+
+def read_runs(
+    files: Files, config: Config, read: Reader = read_traces, *, loaded: Sequence[Trace] = (), merge_spans: bool = False
+) -> Inputs:
+    """The runs in some files. A file that cannot be read becomes an error, and costs only its own run.
+
+    Parameters
+    ----------
+    loaded: more logs, which are already in memory.
+    merge_spans: treat files of spans as one run, even if they share no request.
+
+    Raises
+    ------
+    TracekitError: TK3xx for a wrong setting, which would be wrong for every file.
+    """
+    inputs = Inputs(errors=dict(files.errors))
+    if inputs.errors and config.given.get("join"):
+        return inputs
+    groups = defaultdict(list)
+    for path in files.paths:
+        groups[config.join_section(path)].append(path)
+    unread: dict[str, TracekitError] = {}
+    for paths in groups.values() or [[]]:
+        join = config.settings(*paths[:1]).join
+        logs, failed = _read_logs(paths, config, read, join)
+        logs = dict.fromkeys(loaded, ()) | logs
+        unread |= failed
+        for path, error in failed.items():
+            if _may_skip(path, error, files, join, beside_others=bool(logs)):
+                inputs.skipped[path] = error.summary
+        if join and not failed.keys() <= inputs.skipped.keys():
+            continue  # a part of a run may show false violations
+        for group in _group(logs, config, join, merge_spans):
+            _add_run(inputs, group, config)
+    for paths in files.folders:  # a folder without any recording must not pass
+        if inputs.skipped.keys() >= set(paths):
+            inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
+    inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
+    _share_help(inputs.errors)
+    return inputs
+
+
+def read_run(
+    sources: Sequence[str | Trace], settings: Settings, note: Callable[[str], None], read: Reader = read_traces
+) -> Trace:
+    """`read_runs` for callers that take exactly one run.
+
+    Several sources are the logs of one run. The files of a single folder or glob must show that they are.
+
+    note: receives each of `Inputs.notes`.
+
+    Raises
+    ------
+    TracekitError: the error of a file; TK206 if there are several runs.
+    """
+    arguments = [source for source in sources if isinstance(source, str)]
+    loaded = [source for source in sources if isinstance(source, Trace)]
+    files = find_files(arguments)
+    config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
+    inputs = read_runs(files, config, read, loaded=loaded, merge_spans=True)
+    for line in inputs.notes:
+        note(line)
+    if inputs.errors:
+        raise max(inputs.errors.values(), key=lambda error: error.help is not None)
+    if len(inputs.runs) == 1:
+        return next(iter(inputs.runs))
+    if len(files.paths) == 1:
+        raise TracekitError(
+            "TK206", "the file holds several executions", at=arguments[0], found=f"{len(inputs.runs)} executions",
+            help="tracekit analyze checks each of them; in Python, tracekit.read_traces returns them all",
+        )  # fmt: skip
+    raise TracekitError(
+        "TK206", "the files seem to be several runs", at=arguments[0], found=f"{len(inputs.runs)} runs",
+        help="give one run at a time; if these files are the logs of one run, name each of them",
+    )  # fmt: skip
+
+
+def unjoined_logs(runs: Origins, config: Config) -> list[str]:
+    """Files that each record a different single process and were not joined. They may well be one run."""
+    processes = {
+        files[0]: trace.processes[0]
+        for trace, files in runs.items()
+        if len(trace.processes) == 1 and config.settings(files[0]).join is None
+    }
+    return list(processes) if len(set(processes.values())) == len(processes) > 1 else []
+
+
+def _read_logs(
+    paths: list[str], config: Config, read: Reader, join: bool | None
+) -> tuple[Origins, dict[str, TracekitError]]:
+    by_format = defaultdict(list)
+    for path in paths:
+        by_format[config.settings(path).from_].append(path)
+    logs: Origins = {}
+    failed = {}
+    for formats, alike in by_format.items():
+        if join is not False and (spans := read_span_files(alike, formats)):
+            logs |= dict.fromkeys(spans, tuple(alike))
+            continue
+        for path in alike:
             try:
-                found = {names.setdefault(os.path.realpath(p), p): inside for p, inside in expand(argument).items()}
+                logs |= dict.fromkeys(read(path, formats), (path,))
             except TracekitError as error:
-                self.errors[argument] = error
-                continue
-            self.files |= {path: inside and self.files.get(path, True) for path, inside in found.items()}
-            self.searched += [list(found)] if all(found.values()) else []
-
-    def runs(self, read: Read) -> Origins:
-        """One trace for each run. Raises TracekitError TK3xx for a wrong argument, which is wrong for every file."""
-        if self.errors and self.config.given.get("join"):
-            return {}
-        groups = defaultdict(list)
-        for path in self.files:
-            groups[self.config.joined_by(path)].append(path)
-        runs: Origins = {}
-        unread: dict[str, TracekitError] = {}
-        for paths in groups.values():
-            together = self.config.settings(paths[0]).join
-            logs, failed = self._read(paths, together, read)
-            unread |= failed
-            for path, error in failed.items():
-                if self._is_harmless(path, error, bool(logs)):
-                    self.skipped[path] = error.summary
-            if not together or failed.keys() <= self.skipped.keys():  # a part of a run may show false violations
-                runs |= self._join(logs, together)
-        for paths in self.searched:  # a folder without any recording is no pass
-            if self.skipped.keys() >= set(paths):
-                self.skipped = {path: why for path, why in self.skipped.items() if path not in paths}
-        self.errors |= {path: error for path, error in unread.items() if path not in self.skipped}
-        _share_help(self.errors)
-        return runs
-
-    def alone(self, runs: Origins) -> list[str]:
-        """Logs of one process each, all different, that nothing joined. They may well be the nodes of one run."""
-        found = {
-            files[0]: trace.processes[0]
-            for trace, files in runs.items()
-            if len(trace.processes) == 1 and self.config.settings(files[0]).join is None
-        }
-        return list(found) if len(set(found.values())) == len(found) > 1 else []
-
-    def _read(self, paths: list[str], together: bool | None, read: Read) -> tuple[Origins, dict[str, TracekitError]]:
-        by_format = defaultdict(list)
-        for path in paths:
-            by_format[self.config.settings(path).from_].append(path)
-        logs: Origins = {}
-        failed = {}
-        for formats, alike in by_format.items():
-            if together is not False and (spans := read_span_files(alike, formats)):
-                logs |= dict.fromkeys(spans, tuple(alike))
-                continue
-            for path in alike:
-                try:
-                    logs |= dict.fromkeys(read(path, formats), (path,))
-                except TracekitError as error:
-                    if error.code.startswith("TK3"):
-                        raise
-                    failed[path] = error
-        return {log.declaring(self.config.settings(*of).complete, None): of for log, of in logs.items()}, failed
-
-    def _is_harmless(self, path: str, error: TracekitError, beside_others: bool) -> bool:
-        if error.kind is ErrorKind.ALL_IGNORED:  # the log of an idle process
-            return beside_others
-        if self.config.settings(path).join:  # it was said to be a part of the run
-            return False
-        return (
-            self.files[path]
-            and error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.EMPTY_FILE)
-            and not ALWAYS_RECORDINGS & {*Path(path).suffixes}
-        )
-
-    def _join(self, logs: Origins, together: bool | None) -> Origins:
-        if together is False or len(logs) < 2:
-            return logs
-        from tracekit.trace.join import join, runs_of
-
-        logs = _merge_spans(logs, always=bool(together))
-        groups = [list(logs)] if together else []
-        for part in () if together else _by_folder(logs):
-            formats = [name for files in part.values() for name in self.config.settings(*files).from_]
-            groups += runs_of(list(part), mapped=any(name.endswith(".toml") for name in formats))
-        runs: Origins = {}
-        for group in groups:
-            files = tuple(dict.fromkeys(file for log in group for file in logs[log]))
-            try:
-                runs[join(group)] = files
-            except TracekitError as error:
-                self.errors[files[0]] = error
-        return runs
+                if error.code.startswith("TK3"):
+                    raise
+                failed[path] = error
+    # Settings may declare only some logs of a run complete.
+    return {log.declaring(config.settings(*files).complete, None): files for log, files in logs.items()}, failed
 
 
-def _merge_spans(logs: Origins, always: bool) -> Origins:
+def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool) -> bool:
+    if error.kind is ErrorKind.ALL_IGNORED:
+        return beside_others
+    if join or path in files.named:  # the user said that it belongs to the run
+        return False
+    if ALWAYS_RECORDINGS.intersection(Path(path).suffixes):
+        return False
+    return error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.EMPTY_FILE)
+
+
+def _group(logs: Origins, config: Config, join: bool | None, merge_spans: bool) -> list[Origins]:
+    """The logs of each run."""
+    if join is False or len(logs) < 2:
+        return [{log: files} for log, files in logs.items()]
     from tracekit.formats.tracing.span_files import merge_traced
+    from tracekit.inputs.grouping import group_into_runs, split_by_folder
 
-    merged = merge_traced(list(logs), always)
+    merged = merge_traced(list(logs), always=bool(join) or merge_spans)
     consumed = tuple(file for log in logs if log not in merged for file in logs[log])
-    return {trace: logs.get(trace, consumed) for trace in merged}
+    logs = {log: logs.get(log, consumed) for log in merged}
+    if join:
+        return [logs]
+    groups = []
+    for part in split_by_folder({log: files[0] for log, files in logs.items()}):
+        formats = [name for log in part for name in config.settings(*logs[log]).from_]
+        groups += group_into_runs(part, mapped=any(name.endswith(".toml") for name in formats))
+    return [{log: logs[log] for log in group} for group in groups]
 
 
-def _by_folder(logs: Origins, depth: int = 0) -> Iterator[Origins]:
-    """Folders that record the same process hold different runs, whose logs must not be mixed."""
-    from tracekit.trace.join import recorded_in
+def _add_run(inputs: Inputs, logs: Origins, config: Config) -> None:
+    """Joins the logs of one run, and applies what the user declares about it."""
+    files = tuple(dict.fromkeys(file for some in logs.values() for file in some))
+    settings = config.settings(*files)
+    # Joining looks again for absent processes and late starts, so this must be declared after it.
+    complete = settings.complete and all(config.settings(file).complete for file in files)
+    try:
+        inputs.runs[settings.declare(_join(list(logs)), complete)] = files
+    except TracekitError as error:
+        inputs.errors[files[0] if files else ""] = error
 
-    folders: dict[tuple[str, ...], Origins] = defaultdict(dict)
-    for log, files in logs.items():
-        folders[Path(files[0]).absolute().parent.parts[depth : depth + 1]][log] = files
-    if len(folders) > 1:
-        processes = [{name for log in folder for name in recorded_in(log)} for folder in folders.values()]
-        if sum(map(len, processes)) == len(set().union(*processes)):
-            yield logs
-            return
-    for name, folder in folders.items():
-        yield from _by_folder(folder, depth + 1) if name else [folder]
+
+def _join(logs: list[Trace]) -> Trace:
+    if len(logs) == 1:
+        return logs[0]
+    from tracekit.trace.join import join  # a single file does not pay for this import
+
+    return join(logs)
 
 
 def _share_help(errors: Mapping[str, TracekitError]) -> None:
-    """Logs of unknown formats, which are often the nodes of one run, have one way out for each kind."""
+    """Unknown files of one kind are often the nodes of one run, so they get one suggested mapping between them."""
     unknown = {
         Path(path): error
         for path, error in errors.items()

@@ -1,19 +1,24 @@
-"""How to read and check a run: the options of ``tracekit analyze``, from its command line or from a file."""
+"""How to read and check a run. The command line, ``tracekit.toml`` and Python's keywords all become `Settings`."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping
 from dataclasses import field, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.usercode import names_file, split_name
 from tracekit.consistency.ladder import expected
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
 from tracekit.registry import monitor_checks, select_checks
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
+
+if TYPE_CHECKING:
+    from tracekit.history.models.model import Model
+    from tracekit.monitors.loading import MonitorSource
 
 
 @immutable_value
@@ -27,9 +32,9 @@ class Settings:
     all: bool = False
     never: tuple[str, ...] = ()
     inevitable: tuple[str, ...] = ()
-    monitor: tuple[str, ...] = ()
+    monitor: tuple[MonitorSource, ...] = ()
     from_: tuple[str, ...] = ()
-    model: str | None = None
+    model: str | Model | None = None
     expect: str | None = None
     causality: str = Options.causality
     skew: float = 0.0
@@ -55,7 +60,9 @@ class Settings:
     @property
     def files(self) -> tuple[str, ...]:
         """What may be names of files that are read: mappings, monitors, a model."""
-        return (*self.from_, *self.monitor, (self.model or "").rpartition(":")[0])
+        model = self.model if isinstance(self.model, str) and names_file(self.model) else None
+        code = [name for name in (*self.monitor, model) if isinstance(name, str)]
+        return (*self.from_, *(split_name(name)[0] for name in code))
 
     def validate(self) -> None:
         """Finds mistakes before any recording is read. Raises TracekitError TK3xx."""
@@ -64,7 +71,7 @@ class Settings:
             select_checks(pattern, monitors)
         if self.expect:
             expected(self.expect)
-        if self.model:
+        if self.model and isinstance(self.model, str):
             parse_model(self.model)
         if expressions := (*self.never, *self.inevitable):
             from tracekit.order.expressions import parse
@@ -72,9 +79,9 @@ class Settings:
             for expression in expressions:
                 parse(expression)
 
-    def declare(self, trace: Trace) -> Trace:
-        """The trace of a run, with what the user assumes about that run."""
-        trace = trace.declaring(complete=False, settle_s=self.settle)  # complete is said of each log
+    def declare(self, trace: Trace, complete: bool) -> Trace:
+        """The trace of a run, with what the user declares about it. complete: all its logs are declared complete."""
+        trace = trace.declaring(complete, self.settle)
         if not self.assume:
             return trace
         declared = overlay(json.loads(trace.run.to_json()), self.assume)

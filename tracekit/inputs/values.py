@@ -1,4 +1,4 @@
-"""trace_of(): one run from whatever a Python program has: paths, tables, operations."""
+"""One run from whatever a Python program has: paths, traces, tables or operations."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from typing import Any, Protocol
 
 import pyarrow as pa
 
-from tracekit.errors import ErrorKind, TracekitError
+from tracekit.base.words import clean
+from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
 from tracekit.history.intervals import REQUIRED, Values, columns_of, trace_of_operations
-from tracekit.inputs.paths import expand
-from tracekit.inputs.reading import read_span_files, read_trace, read_traces
+from tracekit.inputs.runs import read_run
+from tracekit.inputs.settings import Settings
 from tracekit.results import Result
-from tracekit.trace.join import join, runs_of
 from tracekit.trace.parquet import from_table
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.steps import micro_operation
@@ -32,55 +32,36 @@ PathLike = str | os.PathLike[str]
 Source = Trace | PathLike | Table | Iterable[PathLike | Trace] | Iterable[Sequence[Any] | Mapping[str, Any]]
 
 
-def trace_of(source: Source, formats: Sequence[str] = ()) -> Trace:
-    """The run in a source. Several paths or traces are the logs of one run.
+def trace_of(source: Source, settings: Settings) -> Trace:
+    """The run in a source, with what the settings declare about it. Several paths or traces are the logs of one run.
 
     Raises
     ------
-    TracekitError: as `read_trace`, `expand` and `join`; TK206 for a folder or glob with several runs; TK320 for what
-        is no source; TK321 for an operation that cannot be read.
+    TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation that cannot be read.
     """
+    return read_run(_logs_of(source), settings, _warn)
+
+
+def _logs_of(source: Source) -> list[str | Trace]:
     if isinstance(source, Trace):
-        return source
+        return [source]
     if isinstance(source, str | os.PathLike):
-        return _read_path(os.fspath(source), formats)
+        return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
-        return _read_table(source)
+        return [_read_table(source)]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes | Result):
         want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
         raise TracekitError("TK320", "this is no recorded run", found=type(source).__name__, want=want)
     members: list[Any] = list(source)
     if members and all(isinstance(member, str | os.PathLike | Trace) for member in members):
-        return trace_of(members[0], formats) if len(members) == 1 else join(_read_logs(members, formats))
-    return trace_of_operations(columns_of(members))
+        return [log for member in members for log in _logs_of(member)]
+    return [trace_of_operations(columns_of(members))]
 
 
-def _read_path(path: str, formats: Sequence[str]) -> Trace:
-    """A file; or a folder or glob, whose files nobody has declared to be one run, so they must show it."""
-    files = list(expand(path))
-    if len(files) == 1:
-        return read_trace(files[0], formats)
-    logs = _read_logs(files, formats)
-    runs = runs_of(logs, mapped=any(name.endswith(".toml") for name in formats))
-    if len(runs) > 1:
-        step = "give one run at a time; if these files are the logs of one run, name each of them"
-        raise TracekitError("TK206", "the files seem to be several runs", at=path, found=f"{len(runs)} runs", help=step)
-    return join(logs)
+def _warn(note: str) -> None:
+    import logging
 
-
-def _read_logs(logs: Sequence[PathLike | Trace], formats: Sequence[str]) -> list[Trace]:
-    from tracekit.formats.tracing.span_files import merge_traced
-
-    paths = [file for log in logs if not isinstance(log, Trace) for file in expand(os.fspath(log))]
-    spans = read_span_files(paths, formats)
-    traces = [*spans, *(log for log in logs if isinstance(log, Trace))]
-    for path in () if spans else paths:
-        try:
-            traces += read_traces(path, formats)
-        except TracekitError as error:  # beside other logs, one without events is that of an idle process
-            if error.kind is not ErrorKind.ALL_IGNORED or (path == paths[-1] and not traces):
-                raise
-    return merge_traced(traces, always=True)
+    logging.getLogger("tracekit").warning("%s", clean(note))
 
 
 def _read_table(source: Any) -> Trace:

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import os
 import re
-import runpy
-import sys
 from collections.abc import Sequence
 from dataclasses import replace
-from functools import cache
-from pathlib import Path
-from typing import Any, TypeGuard
+from typing import TypeGuard
 
 from tracekit.base.plugins import describe_failure
+from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.errors import TracekitError
 from tracekit.monitors.rules import Rule
 from tracekit.monitors.specification import Specification
@@ -53,28 +50,18 @@ def is_monitor(value: object) -> TypeGuard[Monitor]:
 
 
 def _in_file(text: str) -> list[Monitor]:
-    file, _, name = text.rpartition(":") if ".py:" in text else (text, "", "")
+    file, name = split_name(text)
     try:
-        contents = Path(file).read_bytes()
+        monitors = {n: value for n, value in load_file(file).items() if is_monitor(value)}
     except OSError as error:
         raise _unusable("the monitor's file cannot be read", file, error.strerror, "FILE.py or FILE.py:NAME") from None
-    try:
-        monitors = {n: value for n, value in _run(Path(file).resolve(), contents).items() if is_monitor(value)}
-    except (Exception, SystemExit) as error:
-        raise _unusable("the monitor's file cannot be run", file, describe_failure(error)) from error
+    except LoadError as failure:
+        raise _unusable("the monitor's file cannot be run", file, describe_failure(failure.error)) from failure.error
     bases = {base for monitor in monitors.values() if isinstance(monitor, type) for base in monitor.__mro__[1:]}
     chosen = [monitor for n, monitor in monitors.items() if (n == name if name else monitor not in bases)]
     if not chosen:
         raise _unusable(f"the file has no monitor {name}".rstrip(), file, None, ", ".join(monitors) or WANTED)
     return chosen
-
-
-@cache
-def _run(path: Path, contents: bytes) -> dict[str, Any]:
-    """What a file defines. It runs once, however many runs are checked, and again if its contents change."""
-    if str(path.parent) not in sys.path:
-        sys.path.append(str(path.parent))  # it may import the files beside it
-    return runpy.run_path(str(path), run_name="tracekit_monitor")
 
 
 def _unusable(summary: str, at: str, found: str | None, want: str | None = None) -> TracekitError:

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import runpy
-import sys
 from pathlib import Path
 
+from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.record.clients import describe_error
@@ -22,12 +21,13 @@ def load(text: str) -> System:
     ------
     TracekitError: TK505 if the file cannot be run, has no such class, or the class fits no workload.
     """
-    file, _, name = (text, "", "") if text.endswith(".py") else text.rpartition(":")
-    sys.path.append(str(Path(file).absolute().parent))  # it may import the files beside it
+    file, name = split_name(text)
     try:
-        defined = runpy.run_path(file, run_name="tracekit_client")
-    except (Exception, SystemExit) as error:
+        defined = load_file(file)
+    except OSError as error:
         raise _unusable(text, describe_error(error)) from None
+    except LoadError as failure:
+        raise _unusable(text, describe_error(failure.error)) from None
     client = defined.get(name)
     if not isinstance(client, type):
         classes = [n for n, c in defined.items() if isinstance(c, type) and c.__module__ == defined["__name__"]]

@@ -13,11 +13,9 @@ from pathlib import Path
 from typing import Any, Self, TypeVar, Unpack, cast
 from urllib.parse import quote
 
-from tracekit.api import Settings, options_of, patterns_of
+from tracekit.api import Settings, execution_of, patterns_of, settings_of
 from tracekit.consistency.history import transactional
 from tracekit.errors import CheckFailed, TracekitError, nearest
-from tracekit.execution import Execution
-from tracekit.inputs.values import trace_of
 from tracekit.results import Result
 from tracekit.testing.assertions import LINEARIZABLE, assert_holds
 from tracekit.testing.conventions import history_of
@@ -59,7 +57,7 @@ class Recording:
     """
 
     def __init__(self, **settings: Unpack[Settings]) -> None:
-        options_of(settings)
+        settings_of(settings)
         self._attach(Path(tempfile.mkdtemp(prefix="tracekit-")), os.getpid())
         self._settings = settings
         self._journal.path.touch()
@@ -88,7 +86,7 @@ class Recording:
 
     def require(self, **settings: Unpack[Settings]) -> None:
         """Says what to check, with the keywords of `tracekit.analyze`. Default for calls: linearizability."""
-        options_of(settings)
+        settings_of(settings)
         self._settings.update(settings)
         self._checked_bytes = -1
 
@@ -148,7 +146,7 @@ class Recording:
         if not self.logs:
             return history
         logs: list[Path | Trace] = [*self.logs, *([history] if len(history) else [])]
-        return replace(trace_of(logs), path=history.path)
+        return replace(execution_of(logs, {}).trace, path=history.path)
 
     def check(self) -> Result:
         """Checks now. Raises `CheckFailed` unless the run holds; a run in which no call succeeded does not."""
@@ -160,7 +158,7 @@ class Recording:
         if not self.logs and not trace.is_kind(Kind.OK).any():
             errors = (f"; the first error: {call.error}" for call in self._journal.calls() if call.error)
             raise CheckFailed(f"no recorded call succeeded, so nothing is decided{next(errors, '')}")
-        only_calls = not self.logs and not transactional(Execution(trace, options_of(settings)))
+        only_calls = not self.logs and not transactional(execution_of(trace, settings))
         if only_calls and not patterns_of(settings) and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)
         return assert_holds(trace, **settings)

@@ -23,7 +23,6 @@ from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.vectors import reordered
 
-HOUR_NS = 3600 * 10**9
 ABSENT = "not recorded here: events of "
 LATE = "not recorded here: the first events of "
 
@@ -34,7 +33,7 @@ def as_log(trace: Trace) -> Trace:
     Processes that a vector clock or a received message names and that have no events; processes whose places (seq) do
     not begin at 0. What the run declares itself is left as it is.
     """
-    first = _first_places(trace)
+    first = first_seqs(trace)
     absent = [name for name in _named(trace) if name not in first and name != NEMESIS]
     late = [name for name, place in first.items() if place > 0 and name != NEMESIS]
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
@@ -65,7 +64,7 @@ def join(traces: Sequence[Trace]) -> Trace:
     _refuse_spans(traces)
     _continuing(traces)
     traces = _told_apart(_without_own_index(traces))
-    here = [name for trace in traces for name in _first_places(trace)]
+    here = [name for trace in traces for name in first_seqs(trace)]
     components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
     owners = [name for name in dict.fromkeys(here) if name in components]
     processes, count = process_order(
@@ -92,51 +91,6 @@ def join(traces: Sequence[Trace]) -> Trace:
             ),
         )
     )
-
-
-def runs_of(traces: Sequence[Trace], *, mapped: bool = False) -> list[list[Trace]]:
-    """The traces that are logs of one run together, in the order of their first: each has the events of processes of
-    its own, and one speaks of a process that only the other one recorded.
-
-    mapped: they are programs' own logs, which seldom name their peers; it is enough that they are from the same hour.
-    """
-    own = [recorded_in(trace) for trace in traces]
-    others = [_spoken_of(trace) - mine for trace, mine in zip(traces, own, strict=True)]
-    # The log of a single client names no other client either.
-    loose = [mapped or (len(mine) == 1 and "f" in t and "time_ns" in t) for t, mine in zip(traces, own, strict=True)]
-    groups: list[list[int]] = []
-    for this in range(len(traces)):
-        tied = [
-            group for group in groups
-            if not any(own[this] & own[one] for one in group)
-            and any(others[this] & own[one] or others[one] & own[this]
-                    or (loose[this] and loose[one] and _contemporary(traces[this], traces[one])) for one in group)
-        ]  # fmt: skip
-        groups = [group for group in groups if group not in tied]
-        groups.append(sorted([this, *(one for group in tied for one in group)]))
-    return [[traces[one] for one in group] for group in sorted(groups)]
-
-
-def recorded_in(log: Trace) -> frozenset[str]:
-    """The processes that a log records, so that no other log of the same run does."""
-    return log.fragment.covers if log.fragment else frozenset(_first_places(log)) - {NEMESIS}
-
-
-def _contemporary(*traces: Trace) -> bool:
-    """Whether they declare the same, and no log ends long before another begins."""
-    if len({(trace.run.claims, trace.run.model) for trace in traces}) > 1:
-        return False
-    times = [c.values[c.present] for t in traces if (c := t.get("time_ns")) is not None and c.present.any()]
-    return not times or max(int(some.min()) for some in times) - min(int(some.max()) for some in times) < HOUR_NS
-
-
-def _spoken_of(trace: Trace) -> frozenset[str]:
-    """Processes that vector clocks have, or that messages were exchanged with."""
-    if trace.fragment:
-        return trace.fragment.mentions
-    peer = trace.get("peer")
-    peers = [] if peer is None or peer.texts is None else [peer.text(c) for c in unique(peer.values[peer.present])]
-    return frozenset([*(trace.processes[: trace.components] if "vclock" in trace else ()), *peers])
 
 
 def _refuse_spans(traces: Sequence[Trace]) -> None:
@@ -180,7 +134,7 @@ def _in_folder(trace: Trace) -> Trace:
     return replace(trace, columns={**trace.columns, "source": replace(source, texts=pa.array(texts, pa.string()))})
 
 
-def _first_places(trace: Trace) -> dict[str, int]:
+def first_seqs(trace: Trace) -> dict[str, int]:
     """The smallest seq of every process that has events, in order of the processes."""
     first = np.full(len(trace.processes), np.iinfo(np.int64).max, np.int64)
     np.minimum.at(first, trace.process, trace.seq)
@@ -212,7 +166,7 @@ def _continuing(traces: Sequence[Trace]) -> None:
     for trace in traces:
         last = np.full(len(trace.processes), -1, np.int64)
         np.maximum.at(last, trace.process, trace.seq)
-        for name, first in _first_places(trace).items():
+        for name, first in first_seqs(trace).items():
             spans.setdefault(name, []).append((first, int(last[trace.process_code(name)]), trace))
     for name, parts in spans.items():
         parts.sort(key=lambda part: part[:2])
@@ -321,7 +275,7 @@ def _coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str,
     coverage: dict[str, Mapping[str, bool]] = {}
     inferred = [any(p.startswith((ABSENT, LATE)) for p in trace.inferred) for trace in traces]
     for trace, guessed in zip(traces, inferred, strict=True):
-        own = _first_places(trace)
+        own = first_seqs(trace)
         for name, ends in trace.run.coverage.items():
             if name in own or name not in here:
                 if guessed and own.get(name, 0) > 0:

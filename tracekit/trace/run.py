@@ -7,9 +7,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
 from typing import Any
 
+from tracekit.base.field_order import rejects_old_order
+from tracekit.base.nesting import parse_shallow
 from tracekit.errors import TracekitError
 
 
+@rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)
 @dataclass(frozen=True)
 class Run:
     """Declared facts about a run. Everything is optional; what is not declared is not assumed silently.
@@ -70,7 +73,7 @@ class Run:
         TracekitError: TK107 where the entry is no JSON object or a known key has a wrong type.
         """
         try:
-            raw = json.loads(text)
+            raw = parse_shallow(json.loads, text)
         except ValueError as error:
             raise TracekitError(
                 "TK107", "the metadata entry tracekit.run is not JSON", at=at, found=str(error)

@@ -98,6 +98,8 @@ class SetAsides:
         first = f" (first: {suspects[0].place}, {suspects[0].reason})" if suspects else ""
         return f"{total - len(kept) + len(suspects):,} rows or fields were set aside{first}"
 
+    spoiling = describe_relevant  # its released name
+
     def __add__(self, other: SetAsides) -> SetAsides:
         counts = dict(self.counts)
         for reason, number in other.counts.items():

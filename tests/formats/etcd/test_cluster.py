@@ -17,8 +17,9 @@ from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, wr
 from tracekit.analysis import analyze
 from tracekit.checks.raft.state import Raft
 from tracekit.execution import Execution
+from tracekit.inputs.grouping import group_into_runs
 from tracekit.inputs.reading import read_trace
-from tracekit.trace.join import join, runs_of
+from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 
 PAGE = (DOCS / "formats/etcd.md").read_text("utf-8")
@@ -135,4 +136,4 @@ def test_the_claims_of_a_history_do_not_excuse_the_servers() -> None:
 
 def test_files_find_their_cluster_without_being_told() -> None:
     traces = [read_trace(path) for path in (*sorted(EXAMPLE.glob("n*")), *sorted(FAULTS.glob("*.gz")))]
-    assert [len(run) for run in runs_of(traces)] == [6, 4]
+    assert [len(run) for run in group_into_runs(traces)] == [6, 4]

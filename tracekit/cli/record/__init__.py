@@ -7,6 +7,7 @@ import pkgutil
 
 import click
 
+from tracekit.base.usercode import names_file
 from tracekit.cli.main import Commands
 
 SYSTEMS = "tracekit.record.systems"
@@ -35,7 +36,7 @@ class Recorders(Commands):
         from tracekit.cli.record._workload import command_for
         from tracekit.record.user import load
 
-        if ".py:" not in f"{args[0]}:":
+        if not names_file(args[0]):
             return super().resolve_command(ctx, args)
         completing = ctx.resilient_parsing  # pressing Tab must not run the file
         return args[0], None if completing else command_for(load(args[0])), args[1:]

@@ -13,6 +13,7 @@ import numpy as np
 from tracekit.base.arrays import unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.plugins import installed
+from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.canonical import json_text
@@ -21,7 +22,7 @@ from tracekit.history.models.jepsen import JEPSEN
 from tracekit.history.models.model import Fits, Model, Specification
 from tracekit.history.models.objects import OBJECTS
 from tracekit.history.models.transactions import TRANSACTIONS
-from tracekit.history.models.user import is_file, load, model_of
+from tracekit.history.models.user import load, model_of
 from tracekit.history.models.values import coded, frozen
 from tracekit.history.models.workloads import WORKLOADS
 from tracekit.history.operations import Operations, Outcome
@@ -115,7 +116,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: str = "asked for
     """
     if isinstance(text, Model):
         return Choice(text, origin=origin)
-    if is_file(text):
+    if names_file(text):
         if origin == "declared":
             raise TracekitError(
                 "TK302",

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-import importlib.util
 from collections.abc import Hashable
 from pathlib import Path
 from typing import Any
 
+from tracekit.base.plugins import describe_failure
+from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.models.model import Model, Specification
 from tracekit.history.models.values import only_itself, shown
-
-
-def is_file(text: str) -> bool:
-    """Whether a model is asked for by file and name."""
-    return text.rpartition(":")[0].endswith(".py") or text.endswith(".py")
 
 
 def load(text: str, at: str) -> Model:
@@ -33,8 +29,7 @@ def load(text: str, at: str) -> Model:
     ------
     TracekitError: TK306: no such file, no such name, the file cannot be run, or the model has no init or step.
     """
-    file, _, name = text.rpartition(":") if not text.endswith(".py") else (text, "", "")
-    return model_of(_named(file, name, text, at), text, at)
+    return model_of(_find_in_file(text, at), text, at)
 
 
 def model_of(found: Any, text: str, at: str) -> Model:
@@ -71,27 +66,26 @@ def model_of(found: Any, text: str, at: str) -> Model:
     )
 
 
-def _named(file: str, name: str, text: str, at: str) -> Any:
-    path = Path(file)
-    if not path.is_file():
-        raise TracekitError("TK306", "the model's file does not exist", at=at, found=file, want="file.py:NAME")
-    spec = importlib.util.spec_from_file_location("tracekit_user_model", path)
-    assert spec is not None and spec.loader is not None, "a file that ends in .py has a loader"
-    module = importlib.util.module_from_spec(spec)
+def _find_in_file(text: str, at: str) -> Any:
+    file, name = split_name(text)
     try:
-        spec.loader.exec_module(module)
-    except (Exception, SystemExit) as error:
-        raise _broken(text, at, f"the file cannot be run: {type(error).__name__}: {error}") from error
-    if not name or not hasattr(module, name):
-        models = [n for n, value in vars(module).items() if hasattr(value, "step") and not n.startswith("_")]
+        defined = load_file(file)
+    except OSError as error:
+        summary = "the model's file " + ("does not exist" if isinstance(error, FileNotFoundError) else "cannot be read")
+        raise TracekitError("TK306", summary, at=at, found=file, want="file.py:NAME") from None
+    except LoadError as failure:
+        problem, _, place = describe_failure(failure.error).partition("\n")
+        raise _broken(place or text, at, f"the file cannot be run: {problem}") from failure.error
+    if name not in defined:
+        models = [n for n, value in defined.items() if hasattr(value, "step") and not n.startswith("_")]
         raise TracekitError(
             "TK306",
-            f"{path.name} has no model named {name}" if name else "which model of the file is meant?",
+            f"{Path(file).name} has no model named {name}" if name else "which model of the file is meant?",
             at=at,
             found=text,
             want=", ".join(f"{file}:{n}" for n in nearest(name, models) or models) or "an object with init and step",
         )
-    return getattr(module, name)
+    return defined[name]
 
 
 def _hashable(state: Any) -> bool:

@@ -1,0 +1,84 @@
+"""Which logs belong to the same run, when the user has not said."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from tracekit.base.arrays import unique
+from tracekit.trace.join import first_seqs
+from tracekit.trace.schema import NEMESIS
+from tracekit.trace.trace import Trace
+
+HOUR_NS = 3600 * 10**9
+
+
+def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list[Trace]]:
+    """The logs of each run, in the order of their first log.
+
+    Two logs belong together if they record different processes, and one mentions a process that the other records.
+
+    mapped: they are programs' own logs, which seldom name their peers. Being from the same hour is then enough.
+    """
+    recorded = [_recorded_processes(log) for log in logs]
+    mentioned = [_mentioned_processes(log) - own for log, own in zip(logs, recorded, strict=True)]
+    # A single client's log does not name the other clients either.
+    anonymous = [
+        mapped or (len(own) == 1 and "f" in log and "time_ns" in log) for log, own in zip(logs, recorded, strict=True)
+    ]
+
+    def are_related(one: int, other: int) -> bool:
+        if mentioned[one] & recorded[other] or mentioned[other] & recorded[one]:
+            return True
+        return anonymous[one] and anonymous[other] and _are_contemporary(logs[one], logs[other])
+
+    def fits(log: int, group: list[int]) -> bool:
+        if any(recorded[log] & recorded[member] for member in group):
+            return False
+        return any(are_related(log, member) for member in group)
+
+    groups: list[list[int]] = []
+    for log in range(len(logs)):
+        related = [group for group in groups if fits(log, group)]
+        groups = [group for group in groups if group not in related]
+        groups.append(sorted([log, *(member for group in related for member in group)]))
+    return [[logs[member] for member in group] for group in sorted(groups)]
+
+
+def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:
+    """Keeps folders apart if they record the same process, because they then hold different runs."""
+    folders: dict[tuple[str, ...], dict[Trace, str]] = defaultdict(dict)
+    for log, file in files.items():
+        folders[Path(file).absolute().parent.parts[depth : depth + 1]][log] = file
+    if len(folders) > 1:
+        processes = [{name for log in folder for name in _recorded_processes(log)} for folder in folders.values()]
+        if sum(map(len, processes)) == len(set().union(*processes)):
+            yield list(files)
+            return
+    for name, folder in folders.items():
+        if name:
+            yield from split_by_folder(folder, depth + 1)
+        else:
+            yield list(folder)
+
+
+def _recorded_processes(log: Trace) -> frozenset[str]:
+    return log.fragment.covers if log.fragment else frozenset(first_seqs(log)) - {NEMESIS}
+
+
+def _mentioned_processes(log: Trace) -> frozenset[str]:
+    """The processes in the log's vector clocks, and the peers of its messages."""
+    if log.fragment:
+        return log.fragment.mentions
+    peer = log.get("peer")
+    peers = [] if peer is None or peer.texts is None else [peer.text(c) for c in unique(peer.values[peer.present])]
+    return frozenset([*(log.processes[: log.components] if "vclock" in log else ()), *peers])
+
+
+def _are_contemporary(*logs: Trace) -> bool:
+    """Whether the logs declare the same claims and model, and none ends long before another begins."""
+    if len({(log.run.claims, log.run.model) for log in logs}) > 1:
+        return False
+    times = [c.values[c.present] for log in logs if (c := log.get("time_ns")) is not None and c.present.any()]
+    return not times or max(int(some.min()) for some in times) - min(int(some.max()) for some in times) < HOUR_NS
