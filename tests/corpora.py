@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import tomllib
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -26,17 +25,4 @@ def manifest() -> list[dict[str, str]]:
     if not path.is_file():
         return []
     entries: list[dict[str, str]] = tomllib.loads(path.read_text())["file"]
-    return entries
-
-
-CASES = CORPORA.parent / "cases"
-"""Small recordings whose right answer is certain."""
-
-
-def cases() -> list[dict[str, Any]]:
-    """The entries of their manifest; empty where the folder is absent."""
-    path = CASES / "MANIFEST.toml"
-    if not path.is_file():
-        return []
-    entries: list[dict[str, Any]] = tomllib.loads(path.read_text())["case"]
     return entries

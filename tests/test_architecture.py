@@ -1,11 +1,15 @@
-"""The house's rules, as tests: which room may import which, and what starting up may cost."""
+"""The architecture as tests: which package may import which, where each idea lives, and what start-up may import."""
 
 from __future__ import annotations
 
 import ast
+import graphlib
+import re
 import subprocess
 import sys
+from collections import defaultdict
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -17,78 +21,113 @@ from tracekit.trace.recorder import Recorder
 
 ROOT = Path(__file__).parents[1]
 
-FLOORS = [
-    {"errors", "version", "base", "kernels", "pages"},
-    {"trace"},
-    {"vocabulary"},
-    {"formats", "mappings", "order", "history"},
-    {"results", "execution"},
-    {"registry", "protocols", "rules", "checks", "consistency", "isolation", "monitors", "exports"},
-    {"inputs", "analysis", "api"},
-    {"queries", "record", "report"},
-    {"ci", "cli", "testing", "pytest_plugin"},
-    {"__main__"},
-]
-"""A room imports from lower floors and from its own; the registry and the reader stand beside what they find."""
-FLOOR = {room: level for level, rooms in enumerate(FLOORS) for room in rooms}
+LAYERS = re.findall(r"`(\w+)(?:/|\.py)`", " ".join(
+    re.findall(r"(?m)^\| \d+ \| (.+?) \|", (ROOT / "docs/architecture.md").read_text("utf-8"))
+))  # fmt: skip
+"""The packages and modules of tracekit, as the docs list them. Each may import only those before it."""
 
-DECLARED_UPWARD = {
-    ("results", "report"): "people ask the result itself for its text and its HTML",
-    ("formats", "registry"): "a format is declared in the registry's terms",
-    ("registry", "checks"): "the registry looks into the package, by name only",
-    ("registry", "consistency"): "the registry looks into the package, by name only",
-    ("registry", "isolation"): "the registry looks into the package, by name only",
-    ("registry", "monitors"): "the registry makes checks of what users and plugins offer",
-    ("registry", "formats"): "the registry looks into the package, by name only",
-    ("registry", "exports"): "the registry looks into the package, by name only",
+UPWARD = {
+    ("results", "report"): "a result can print itself, and write its own report",
+    ("consistency", "registry"): "it looks up checks by name",
+    ("isolation", "registry"): "it looks up checks by name",
+}
+
+MODULES = {
+    ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__"): path
+    for package in ("tracekit", "reference_impls")
+    for path in sorted((ROOT / package).rglob("*.py"))
 }
 
 
-def modules() -> Iterator[Path]:
-    yield from sorted((ROOT / "tracekit").rglob("*.py"))
-
-
-def room_of(path: Path) -> str:
-    return path.relative_to(ROOT / "tracekit").parts[0].removesuffix(".py")
+@cache
+def syntax_of(path: Path) -> ast.Module:
+    return ast.parse(path.read_text("utf-8"))
 
 
 def imports_of(path: Path) -> Iterator[tuple[int, str]]:
-    """Every import outside of ``if TYPE_CHECKING``, those inside functions as well."""
-    tree = ast.parse(path.read_text())
-    hidden = {
-        id(inner)
-        for node in ast.walk(tree)
-        if isinstance(node, ast.If) and isinstance(node.test, ast.Name) and node.test.id == "TYPE_CHECKING"
-        for inner in ast.walk(node)
+    """Every module that is imported outside of ``if TYPE_CHECKING``, also inside functions."""
+    nodes: list[ast.AST] = [syntax_of(path)]
+    while nodes:
+        match node := nodes.pop():
+            case ast.If(test=ast.Name(id="TYPE_CHECKING")):
+                nodes += node.orelse
+            case ast.Import():
+                yield from ((node.lineno, alias.name) for alias in node.names)
+            case ast.ImportFrom(module=module):
+                if node.level:
+                    module = ".".join([*path.relative_to(ROOT).parts[: -node.level], *filter(None, [module])])
+                names = (f"{module}.{alias.name}" for alias in node.names)
+                yield from ((node.lineno, name if name in MODULES else module) for name in names)
+            case _:
+                nodes += ast.iter_child_nodes(node)
+
+
+def sibling_imports() -> dict[str, dict[str, set[str]]]:
+    """For each package, which of its children import which. Its own ``__init__`` counts as a child."""
+    graphs: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    for module, path in MODULES.items():
+        for name in {name for _, name in imports_of(path) if name in MODULES and name != module}:
+            importer, imported = [*module.split("."), "__init__"], [*name.split("."), "__init__"]
+            depth = next(k for k, parts in enumerate(zip(importer, imported, strict=False)) if parts[0] != parts[1])
+            graphs[".".join(importer[:depth])][importer[depth]].add(imported[depth])
+    return graphs
+
+
+GRAPHS = sibling_imports()
+
+
+def test_the_docs_list_every_package_once() -> None:
+    assert sorted(LAYERS) == sorted({name.split(".")[1] for name in MODULES if name.startswith("tracekit.")})
+
+
+def test_imports_go_down_the_layers() -> None:
+    upward = {
+        (importer, imported)
+        for importer, all_imported in GRAPHS["tracekit"].items()
+        for imported in all_imported
+        if imported == "__init__" or LAYERS.index(imported) > LAYERS.index(importer)
     }
-    for node in ast.walk(tree):
-        if id(node) in hidden:
-            continue
-        if isinstance(node, ast.Import):
-            for alias in node.names:
-                yield node.lineno, alias.name
-        elif isinstance(node, ast.ImportFrom) and node.module and node.level == 0:
-            yield node.lineno, node.module
+    assert upward == UPWARD.keys()
 
 
-@pytest.mark.parametrize("path", list(modules()), ids=lambda p: str(p.relative_to(ROOT)))
-def test_imports_go_one_way(path: Path) -> None:
-    room = room_of(path)
-    if room == "__init__":
-        return
-    for line, name in imports_of(path):
-        assert not name.startswith("reference_impls"), f"{path}:{line}: tracekit never imports reference_impls"
-        if not name.startswith("tracekit."):
-            continue
-        other = name.split(".")[1]
-        if room == "kernels":
-            assert other in ("kernels", "base"), f"{path}:{line}: kernels import nothing of ours"
-        allowed = FLOOR[other] <= FLOOR[room] or (room, other) in DECLARED_UPWARD
-        assert allowed, f"{path}:{line}: {room} (floor {FLOOR[room]}) imports {other} (floor {FLOOR[other]})"
+@pytest.mark.parametrize("package", sorted(GRAPHS.keys() - {"tracekit"}), ids=lambda name: name or "top")
+def test_the_children_of_a_package_import_each_other_without_cycles(package: str) -> None:
+    graphlib.TopologicalSorter(GRAPHS[package]).prepare()  # the error names the cycle
+
+
+def test_tracekit_never_imports_the_reference_implementations() -> None:
+    assert "tracekit" not in GRAPHS[""]
+
+
+def users_of(pattern: str, *packages: str) -> set[str]:
+    """The modules with an attribute access, such as ``trace.run.coverage``, or an import that matches the pattern."""
+    found = set()
+    for module, path in MODULES.items():
+        if module.startswith(tuple(f"tracekit.{package}" for package in packages or [""])):
+            accesses = [ast.unparse(node) for node in ast.walk(syntax_of(path)) if isinstance(node, ast.Attribute)]
+            if any(re.search(pattern, text) for text in (*accesses, *(name for _, name in imports_of(path)))):
+                found.add(module.removeprefix("tracekit."))
+    return found
+
+
+def test_one_module_says_what_a_recording_lacks() -> None:
+    judges = ("rules", "checks", "consistency", "isolation", "monitors", "analysis")
+    assert users_of(r"\.coverage$|run\.partial$|trace\.complete$", *judges) == {"rules.gaps"}
+
+
+def test_one_module_runs_a_users_file() -> None:
+    loads_code = re.compile(r"\brunpy\b|spec_from_file_location|\bexec\(")
+    loaders = {name for name, path in MODULES.items() if loads_code.search(path.read_text("utf-8"))}
+    assert loaders == {"tracekit.base.usercode"}
+
+
+def test_commands_and_functions_do_not_join_logs_themselves() -> None:
+    callers = ("inputs", "api", "queries", "ci", "cli", "testing", "report")
+    assert users_of(r"^tracekit\.trace\.join$", *callers) == {"inputs.runs", "inputs.grouping"}
 
 
 def test_reference_implementations_know_only_the_trace() -> None:
-    """And its reader: real processes leave logs, which are read and joined as anybody's are."""
+    """And the reader of traces, because real processes leave logs."""
     allowed = (
         "tracekit.trace",
         "tracekit.vocabulary",

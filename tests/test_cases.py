@@ -1,25 +1,34 @@
-"""Small recordings that once went wrong, with the answers that are right: every one as a person would analyse it."""
+"""Small recordings with a known right result, and the files that each release stored, through the command line."""
 
 from __future__ import annotations
 
 import json
-import os
+import tomllib
+from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.corpora import CASES, cases
 from tracekit.cli.main import main
+
+FOLDERS = [Path(__file__).parent / "cases", Path(__file__).parent / "released/stored"]
+CASES = [
+    case | {"folder": folder / case["folder"]}
+    for folder in FOLDERS
+    for case in tomllib.loads((folder / "MANIFEST.toml").read_text("utf-8"))["case"]
+]
 
 
 @pytest.mark.timeout(60)
-@pytest.mark.parametrize("case", cases(), ids=lambda case: case["name"])
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.chdir(CASES / case["folder"])
+    monkeypatch.chdir(case["folder"])
     with pytest.raises(SystemExit) as exit_of:
         main(["analyze", *case["run"], "--format", "json"])
     assert exit_of.value.code in _each(case["exit"]), case["why"]
     out = capsys.readouterr().out
+    if "events" in case:
+        assert json.loads(out)["trace"]["events"] == case["events"]
     found = {check["check"]: check for check in json.loads(out)["checks"]} if out else {}
     for name, verdict in case.get("checks", {}).items():
         assert name in found and found[name]["verdict"] in _each(verdict), case["why"]
@@ -36,6 +45,5 @@ def _each(wanted: Any) -> list[Any]:
     return wanted if isinstance(wanted, list) else [wanted]
 
 
-def test_the_cases_are_here_in_ci() -> None:
-    if os.environ.get("TRACEKIT_CI") and CASES.parent.is_dir():
-        assert cases()
+def test_every_folder_is_a_case() -> None:
+    assert {case["folder"] for case in CASES} == {path for top in FOLDERS for path in top.iterdir() if path.is_dir()}

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.multi_paxos.machine import Machine
 from reference_impls.protocols.multi_paxos.messages import (
     Accept,
@@ -28,6 +27,7 @@ from reference_impls.protocols.multi_paxos.mutants import BUGS
 from reference_impls.protocols.multi_paxos.node import CHECKPOINT, MultiPaxosNode
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
 from tests.oracle import paxos, smr
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze

@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.raft.log import Entry
 from reference_impls.protocols.raft.messages import (
     AppendEntries,
@@ -24,6 +23,7 @@ from reference_impls.protocols.raft.replication import MOST_ENTRIES
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
 
 MEMBERS = ("n1", "n2", "n3", "n4", "n5")
 

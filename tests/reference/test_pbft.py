@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.multi_paxos.machine import NO_OP
 from reference_impls.protocols.pbft.client import PbftClient
 from reference_impls.protocols.pbft.messages import (
@@ -34,6 +33,7 @@ from reference_impls.protocols.pbft.strategies import STRATEGIES
 from reference_impls.runtime import effects, process
 from reference_impls.runtime.effects import Effect, Note, Operation, Persist, Send
 from reference_impls.workloads.kv import REGISTERS, Quota
+from reference_impls.workloads.kv_store import Command
 from tests.oracle import pbft as oracle
 from tests.oracle import smr
 from tests.reference.oracle import rows_of

@@ -9,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from reference_impls.protocols.kv_store import Command, KvStore
 from reference_impls.protocols.raft.log import Configuration, Entry, Snapshot
 from reference_impls.protocols.raft.messages import (
     AdminRequest,
@@ -30,6 +29,7 @@ from reference_impls.protocols.raft.reads import LEASE
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT
 from reference_impls.runtime.effects import Effect, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command, KvStore
 
 MEMBERS = ("n1", "n2", "n3", "n4", "n5")
 READ = ClientRequest(Command("c1", 9, "read", "k", None))

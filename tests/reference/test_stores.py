@@ -25,12 +25,12 @@ from reference_impls.protocols.causal_kv.node import CausalReplica
 from reference_impls.protocols.eventual_kv.mutants import ForgetfulSet
 from reference_impls.protocols.eventual_kv.node import EventualReplica
 from reference_impls.protocols.eventual_kv.objects import ObservedRemoveSet, PnCounter
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.primary_backup.node import Forward, Server, Written
 from reference_impls.protocols.replica import Lacking, Replica, Updates
-from reference_impls.protocols.store_messages import Request, Response
 from reference_impls.runtime.effects import Effect, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
+from reference_impls.workloads.kv_store import Command
+from reference_impls.workloads.store_messages import Request, Response
 from tests.reference.oracle import rows_of, stale_reads
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols

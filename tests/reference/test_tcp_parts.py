@@ -19,7 +19,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from reference_impls.protocols.eventual_kv.protocol import DESIGN as EVENTUAL
-from reference_impls.protocols.kv_store import Command
 from reference_impls.protocols.multi_paxos.machine import Machine
 from reference_impls.protocols.raft.messages import AppendEntries, ClientRequest, Entry
 from reference_impls.protocols.replica import Stamp, Update, Updates
@@ -54,6 +53,7 @@ from reference_impls.runtime.tcp.wire import (
     loads,
     pack,
 )
+from reference_impls.workloads.kv_store import Command
 from tests.strategies import examples
 from tracekit.protocols import Simulation
 from tracekit.trace.recorder import Recorder

@@ -1,0 +1,115 @@
+"""Whatever was written against a release still works. tests/test_cases.py opens the files that the releases stored."""
+
+from __future__ import annotations
+
+import dataclasses
+import importlib
+import json
+import pickle
+from pathlib import Path
+
+import pytest
+
+import tracekit
+from tests.released import surface
+from tracekit import CheckResult, Execution, Options, Run, api
+from tracekit.pages import pages
+
+HERE = Path(__file__).parent
+RELEASES = {path.stem.removeprefix("surface-"): json.loads(path.read_text()) for path in HERE.glob("surface-*.json")}
+LATEST = RELEASES["8ebfef3"]
+REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
+VIOLATIONS = json.loads((HERE / "violations-8ebfef3.json").read_text())
+"""By sample and check: the number of violations, then the names of their anomalies."""
+
+
+@pytest.fixture(scope="module")
+def today():
+    return surface.surface({name: None for recorded in RELEASES.values() for name in recorded})
+
+
+@pytest.mark.parametrize("release", sorted(RELEASES))
+def test_nothing_is_gone_or_narrowed(release, today):
+    breaks = [line.partition(": no longer in their places")[0] for line in surface.compare(RELEASES[release], today)]
+    assert breaks == [f"narrowed: {name}" for name in REORDERED.get(release, [])]
+
+
+def test_the_comparison_notices_breaks(today):
+    damaged = today | {"python tracekit:read_trace": ["file"]}
+    del damaged["check raft.log-matching"]
+    assert list(surface.compare(LATEST, damaged)) == [
+        "gone: check raft.log-matching",
+        "narrowed: python tracekit:read_trace: the parameter path is gone",
+        "narrowed: python tracekit:read_trace: the parameter format is gone",
+    ]
+
+
+def test_new_fields_are_keyword_only(today):
+    def positional(parameters):
+        return [name for name in parameters if not name.startswith("*")]
+
+    for name, parameters in LATEST.items():
+        if isinstance(parameters, list) and name.rpartition(":")[2].isidentifier():
+            assert len(positional(today[name])) == len(positional(parameters)), name
+
+
+def test_every_name_in_the_manual_can_be_imported():
+    documented = surface.documented()
+    assert documented["tracekit"] == set(tracekit.__all__)
+    for module, names in documented.items():
+        assert all(hasattr(importlib.import_module(module), name) for name in names), module
+
+
+def test_analyze_keeps_its_keywords():
+    """Its signature takes any keyword, so the comparison of signatures cannot tell."""
+    released = {name.strip("*=") for one in RELEASES.values() for name in one["python tracekit:analyze"]}
+    assert released - set(api.Settings.__annotations__) == {"source", "trace"}
+
+
+def test_analyze_as_the_first_release_called_it():
+    trace, seen = tracekit.read_trace("history-stale-read"), []
+    arguments = {"check": ["consistency.linearizable"], "expect": None, "command": "my-script"}
+    result = tracekit.analyze(trace=trace, options=None, progress=lambda *step: seen.append(step), **arguments)
+    assert (result.verdict, result.command, seen) == ("violated", "my-script", [("consistency.linearizable", 0, 1)])
+    lenient = Options(skew_ns=10**12)
+    assert tracekit.analyze(trace=trace, options=lenient, **arguments).verdict == "holds"
+    assert tracekit.analyze(Execution(trace), **arguments).verdict == "violated"
+    assert tracekit.analyze(Execution(trace, lenient), **arguments).verdict == "holds"
+
+
+def test_keywords_override_options():
+    execution = Execution(tracekit.read_trace("history-stale-read"), Options(skew_ns=10**12, listed=3))
+    result = tracekit.analyze(execution, skew=0)
+    assert result.verdict == "violated"
+    assert result.execution.options == Options(listed=3)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, None),
+        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, ("raft.*",), "kv"),
+        lambda: Run("etcd", "raft", "async", 7, "make", 3, 1, ("raft.*",), None, {"n1": "a"}),
+        lambda: CheckResult({"votes": 1}, (), 0, (), (), False),
+    ],
+)
+def test_the_old_order_of_fields_is_refused(call):
+    with pytest.raises(TypeError, match=r"pass those after (f|tried) by keyword"):
+        call()
+
+
+@pytest.mark.parametrize("value", [Run(byzantine=("n1",), claims=("raft.*",), model="kv"), CheckResult({"votes": 1})])
+def test_todays_order_of_fields_works(value):
+    assert type(value)(*(getattr(value, field.name) for field in dataclasses.fields(value))) == value
+    assert pickle.loads(pickle.dumps(value)) == value
+
+
+def test_anomalies_keep_their_names():
+    assert set((HERE / "anomalies-8ebfef3.txt").read_text().split()) <= set(pages("anomalies"))
+
+
+@pytest.mark.parametrize("sample", VIOLATIONS)
+def test_violations_are_named_and_counted_as_baselines_store_them(sample):
+    violated = [check for check in tracekit.analyze(sample).required if check.verdict == "violated"]
+    found = {c.check: [c.violations_total, *sorted({v.anomaly for v in c.violations})] for c in violated}
+    assert found == VIOLATIONS[sample]
