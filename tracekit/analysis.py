@@ -1,4 +1,4 @@
-"""analyze(): which checks apply and are required, run them, collect what they found."""
+"""Decides which checks apply and which are required, runs them, and collects their results."""
 
 from __future__ import annotations
 
@@ -37,22 +37,21 @@ def analyze(
     command: str = "",
     progress: Progress | None = None,
 ) -> Result:
-    """Checks one run. The required checks decide the verdict, the others are shown.
+    """Checks one run. The required checks decide the verdict, and the others are only shown.
 
     Parameters
     ----------
     trace: a trace, or the path of a file that holds one.
-    check: a name or glob of checks, or several: these are required. Without it, those that the trace claims; without
-        claims, the defaults.
-    expect: a consistency model: it and all weaker ones are required, and no other model.
-    everything: run the other checks as well, though `check` or `expect` says what to look at, or they are much work.
-    progress: called with a check's name before it runs, how many are done, how many there are.
+    check: names or globs of the required checks. Default: those that the trace claims, or else the usual ones.
+    expect: a consistency model. It and all weaker ones are required, and no other model is.
+    everything: also run the checks that `check` or `expect` leaves out, and the expensive ones.
+    progress: called before each check with its name, the number of checks done, and their total.
 
     Raises
     ------
     TracekitError: TK301 for an unknown check or consistency model, TK302 for an unknown specification.
 
-    An interrupt (Ctrl-C) ends the running check and those after it as unknown; what was found until then is returned.
+    Ctrl-C makes the running check and all later ones unknown. The results so far are returned.
     """
     started = time.perf_counter()
     if isinstance(trace, str | os.PathLike):
@@ -74,20 +73,22 @@ def analyze(
     required = {name for name, c in applicable.items() if _is_required(c, execution, named, wanted)}
     chosen = {n: c for n, c in applicable.items() if everything or n in required or not (named or wanted)}
     spare_s = float("inf") if everything else effort.allowance(required, execution)
-    found, left = _outcomes(chosen, execution, required, named | (wanted or set()), spare_s, progress)
-    unknown = {name for name in required - named if found[name].verdict is Verdict.UNKNOWN}
+    results_by_name, skipped = _run_checks(chosen, execution, required, named | (wanted or set()), spare_s, progress)
+    unknown = {name for name in required - named if results_by_name[name].verdict is Verdict.UNKNOWN}
     required -= {name for name in unknown for glob in execution.trace.run.undecidable if fnmatchcase(name, glob)}
-    results = [replace(found[name], check=name, required=name in required) for name in sorted(found)]
-    results = [_doubted(result, execution.trace.run) for result in results]
+    results = [
+        replace(results_by_name[name], check=name, required=name in required) for name in sorted(results_by_name)
+    ]
+    results = [_apply_open_questions(result, execution.trace.run) for result in results]
     if promised:
-        results = _with_promise(results, promised)
+        results = _require_expected(results, promised)
     if not named:
         results += _unknown_claims(execution.trace.run.claims or ())
     return Result(
-        trace=_summary(execution.trace),
+        trace=_summarize(execution.trace),
         checks=tuple(results),
         rests_on=_rests_on(execution, results),
-        not_checked=_not_checked(applicable, execution, left, len(applicable) - len(chosen)),
+        not_checked=_not_checked(applicable, execution, skipped, len(applicable) - len(chosen)),
         ladder=ladder.summary(results),
         broken_assumptions=_broken_assumptions(execution.trace.run, results),
         seconds=time.perf_counter() - started,
@@ -97,7 +98,7 @@ def analyze(
     )
 
 
-def _outcomes(
+def _run_checks(
     applicable: Mapping[str, Check],
     execution: Execution,
     required: set[str],
@@ -105,47 +106,47 @@ def _outcomes(
     spare_s: float,
     progress: Progress | None,
 ) -> tuple[dict[str, CheckResult], list[str]]:
-    """Every check's result by name, and what was left out as too much work for what nobody requires.
+    """Returns the results by name, and the optional checks that were skipped as too expensive.
 
-    Required ones run first. What the ladder answers is not run, unless it was asked for by name.
-    spare_s: what the others may cost together, by `effort`.
+    Required checks run first. A check whose result follows from the ladder is not run, unless it is `asked` for.
+    spare_s: what the optional checks may cost together, as `effort` estimates it.
     """
-    found: dict[str, CheckResult] = {}
-    left: list[str] = []
+    results_by_name: dict[str, CheckResult] = {}
+    skipped: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
     models = ladder.comparable(execution) if several else frozenset()
     interrupted = False
     for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
         if progress:
             progress(name, done, len(applicable))
-        answer = None if name in asked else ladder.follows(name, found, models)
+        answer = None if name in asked else ladder.follows(name, results_by_name, models)
         cost = 0.0 if name in required else effort.seconds(name, execution)
         if answer is not None:
-            found[name] = answer
+            results_by_name[name] = answer
         elif interrupted:
-            found[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted before it began"),))
+            results_by_name[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted before it began"),))
         elif name not in required and (applicable[name].search or cost > spare_s):
-            left.append(name)
+            skipped.append(name)
         else:
             spare_s -= cost
             try:
-                found[name] = _run(applicable[name], execution, name in required)
+                results_by_name[name] = _run(applicable[name], execution, name in required)
             except Interrupted as stopped:
                 interrupted = True
-                found[name] = stopped.result
+                results_by_name[name] = stopped.result
             except KeyboardInterrupt:
                 interrupted = True
-                found[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted"),))
+                results_by_name[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted"),))
     for name in models & applicable.keys():
-        # What a weaker model shows to be wrong is wrong for all above it, however hard they are to decide.
-        if name not in found or found[name].verdict is Verdict.UNKNOWN:
-            answer = ladder.follows(name, found, models)
-            found |= {name: answer} if answer is not None else {}
-    return found, [name for name in left if name not in found]
+        # A violation of a weaker model violates all stronger ones, however hard those are to decide.
+        if name not in results_by_name or results_by_name[name].verdict is Verdict.UNKNOWN:
+            answer = ladder.follows(name, results_by_name, models)
+            results_by_name |= {name: answer} if answer is not None else {}
+    return results_by_name, [name for name in skipped if name not in results_by_name]
 
 
-def _doubted(result: CheckResult, run: Run) -> CheckResult:
-    """A verdict that rests on an open question of the mapping is unknown; its violations are suspects."""
+def _apply_open_questions(result: CheckResult, run: Run) -> CheckResult:
+    """Makes a verdict unknown if it rests on an open question of the mapping. Its violations become suspects."""
     questions = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread}.get(result.verdict)
     if not questions:
         return result
@@ -159,7 +160,7 @@ def _doubted(result: CheckResult, run: Run) -> CheckResult:
 
 
 def _is_required(candidate: Check, execution: Execution, named: set[str], expected: frozenset[str] | None) -> bool:
-    """What the caller asks, names or expects; else what the run claims; else the defaults of the checks."""
+    """The caller's choice comes first, then the run's claims, then the check's own default."""
     if candidate.asked is not None or candidate.name in named:
         return True
     if expected is not None and candidate.family in ladder.FAMILIES:
@@ -172,8 +173,8 @@ def _is_required(candidate: Check, execution: Execution, named: set[str], expect
     return not candidate.measured or candidate.declared(execution)
 
 
-def _with_promise(results: list[CheckResult], model: str) -> list[CheckResult]:
-    """A model that the caller expects and nothing examined is unknown. Else clocks or channels would pass for it."""
+def _require_expected(results: list[CheckResult], model: str) -> list[CheckResult]:
+    """Makes an expected model unknown if nothing examined it. Otherwise correct clocks alone would pass the run."""
     wanted = ladder.expected(model)
     if any(result.check in wanted and result.verdict is not Verdict.NOT_APPLICABLE for result in results):
         return results
@@ -188,7 +189,7 @@ def _with_promise(results: list[CheckResult], model: str) -> list[CheckResult]:
 
 
 def _unknown_claims(claims: Sequence[str]) -> list[CheckResult]:
-    """Claims that name no check: mistyped, or of another version. What was promised and not examined is no pass."""
+    """An unknown result for each claim that names no check, because it is mistyped or from another version."""
     why = Statement(Why.UNKNOWN_CLAIM, "the run claims it, and no check of this tracekit has that name")
     return [
         CheckResult(check=claim, required=True, reasons=(why,))
@@ -209,7 +210,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
         options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S))
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
-    except MemoryError as error:  # what one check cannot hold costs no other's verdict
+    except MemoryError as error:  # the other checks may still fit
         sentence = "it takes more memory than there is" + (f": {error}" if str(error) else "")
         outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence),))
     return replace(outcome, seconds=time.perf_counter() - started)
@@ -220,7 +221,7 @@ def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]
     return tuple(Statement(Why.FIELD_MISSING, why) for name in candidate.columns if (why := execution.unusable(name)))
 
 
-def _summary(trace: Trace) -> TraceSummary:
+def _summarize(trace: Trace) -> TraceSummary:
     first = tuple(
         {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
     )
@@ -237,10 +238,10 @@ def _summary(trace: Trace) -> TraceSummary:
 
 
 def title(trace: Trace) -> str:
-    """``raft: 5 nodes, 4 clients, seed 7, async network``: what is known of it."""
+    """Describes the run in one line: ``raft: 5 nodes, 4 clients, seed 7, async network``."""
     run = trace.run
     invoking = {trace.processes[code] for code in unique(trace.process.compress(trace.is_kind(Kind.INVOKE)))}
-    # A client that goes on under a new name after an unanswered operation (c1.2) is still the client c1.
+    # A client that continues under a new name (c1.2) after an unanswered operation is still client c1.
     clients = len({name if name.rpartition(".")[0] not in invoking else name.rpartition(".")[0] for name in invoking})
     number, what = (run.n, "node") if run.n else (trace.components or len(trace.processes), "process")
     parts = [f"1 {what}" if number == 1 else f"{number} {what}{'es' if what == 'process' else 's'}"]
@@ -285,10 +286,10 @@ def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, 
 
 
 def _not_checked(
-    applicable: Mapping[str, Check], execution: Execution, left: Sequence[str], unasked: int
+    applicable: Mapping[str, Check], execution: Execution, skipped: Sequence[str], unasked: int
 ) -> tuple[str, ...]:
-    there = {c.family for c in applicable.values()} | {"predicate"}  # asked for, whatever the events
-    absent = sorted({name.partition(".")[0] for name in check_names()} - there)
+    families = {c.family for c in applicable.values()} | {"predicate"}  # predicates need no events of their own
+    absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     phrases += ["liveness"] if not execution.trace.run.quiescent else []
     if absent:
@@ -298,7 +299,7 @@ def _not_checked(
             else f"{absent[0]}, which has no events here"
         )
     for searches, why in ((True, "a search that may take long (NP-hard)"), (False, "much work")):
-        names = [name for name in left if applicable[name].search is searches]
+        names = [name for name in skipped if applicable[name].search is searches]
         if names:
             phrases.append(f"{', '.join(names)}: {why}, so run only where required (--check NAME, --expect MODEL)")
     return tuple(phrases)

@@ -1,4 +1,4 @@
-"""What went wrong, where, what was found, what was wanted, and what helps: the one exception that users see.
+"""The error that users see. It says what went wrong and where, what was found and expected, and what to do next.
 
 Codes: TK1xx reading and writing traces, TK2xx foreign formats and mappings, TK3xx arguments and names,
 TK4xx simulation, TK5xx recording real systems.
@@ -66,7 +66,7 @@ class TracekitError(Exception):
 
 
 class CheckFailed(AssertionError):
-    """The caller asserted that a run holds, and it is violated or unknown. `result` has the findings."""
+    """The caller asserted that a run holds, but it is violated or unknown. `result` has the findings."""
 
     __module__ = "tracekit"
 
@@ -76,7 +76,7 @@ class CheckFailed(AssertionError):
 
 
 def nearest(name: str, known: Iterable[str], count: int = 3) -> list[str]:
-    """The known names that come closest to a mistyped one, best first; parts of a name count as well."""
+    """The known names closest to a mistyped one, best first. Substrings count as close."""
     import difflib
 
     candidates = sorted(known)

@@ -36,19 +36,20 @@ class Mutant:
 
 @dataclass(frozen=True)
 class Simulation:
-    """What is to be simulated.
+    """The parameters of one simulated run.
 
     Attributes
     ----------
-    nodes: processes that run the protocol.
-    seed: decides everything that is random; the same seed, the same trace. Over TCP it decides what clients and
-        faults do; what happens when is up to the machine.
+    nodes: the number of processes that run the protocol.
+    seed: decides everything random, so the same seed gives the same trace. Over TCP it decides only what clients and
+        faults do; the timing is up to the machine.
     network: one of `NETWORKS`.
-    faults: names of faults, or one path of a schedule; None: drawn from the seed among those tolerated; (): none.
-    mutant: name of a bug, or None.
-    clients, operations: how many clients run how many operations in all.
+    faults: names of faults, or the path of a schedule. None lets the seed choose among the tolerated ones, and () means
+        no faults.
+    mutant: the name of a bug, or None.
+    clients, operations: the number of clients, and of operations in total.
     transport: one of `TRANSPORTS`: the simulator, or real processes that talk over TCP.
-    settings: the protocol's own settings, by name; what is left out has its default.
+    settings: the protocol's own settings, by name. The others keep their defaults.
     """
 
     nodes: int
@@ -64,7 +65,7 @@ class Simulation:
 
 @dataclass(frozen=True)
 class Setting:
-    """Something that can be chosen of a protocol."""
+    """An option of a protocol, with its possible values."""
 
     meaning: str
     values: tuple[str, ...]
@@ -81,17 +82,17 @@ class Protocol:
 
     Attributes
     ----------
-    claims: globs of the checks that a correct run passes; written to the trace, under a mutant as well.
-    faults: what it tolerates, by name, each with its meaning.
-    other_faults: what else can be done to it, which breaks an assumption of its.
-    settings: what can be chosen of it, by name.
-    transports: where it runs, of `TRANSPORTS`.
-    schedule_keys: for each fault the keys that a schedule in a file has to give it, beside when it comes.
-    schedule: such a file, as an example.
-    simulated_faults: those of all faults that only the simulator can bring about.
-    networks: on which networks its promises rest, of `NETWORKS`, the usual one first; the others break an assumption.
-    simulate: makes the trace. Raises TracekitError TK4xx for settings that it cannot run.
-    progress (argument of simulate): called with operations done and in all.
+    claims: globs of the checks that a correct run passes. They are written to the trace, even with a mutant.
+    faults: the faults that it tolerates, by name, each with a description.
+    other_faults: faults that can be injected but break one of its assumptions.
+    settings: its options, by name.
+    transports: the `TRANSPORTS` that it runs on.
+    schedule_keys: for each fault, the keys that a schedule file must give, apart from its time.
+    schedule: an example of a schedule file.
+    simulated_faults: the faults that only the simulator can inject.
+    networks: the `NETWORKS` on which its guarantees hold, the usual one first. The others break an assumption.
+    simulate: produces the trace, and raises TracekitError TK4xx for settings that it cannot run. Its second argument,
+        if not None, is called with the number of operations done and their total.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Finds checks, formats and exports by looking into their packages: a new one is a new file and no edit elsewhere.
+"""Finds checks, formats and exports by scanning their packages, so adding one needs no edit elsewhere.
 
 Other packages add checks and formats through entry points (docs/plugins.md).
 """
@@ -40,12 +40,12 @@ def checks_about(topics: Set[str]) -> Mapping[str, Check]:
 
 
 def check_names() -> list[str]:
-    """The names of all checks, in order, without importing ours: each of these has a page."""
+    """The names of all checks, sorted. Built-in checks are not imported for this: their pages list them."""
     return sorted([*page_names(), *_plugged_checks()])
 
 
 def find_check(name: str) -> Check | None:
-    """The check of that name, if there is one. One that has run costs no further import."""
+    """The check with this name, or None. Finding one that has already run imports nothing."""
     return REGISTERED.get(name) or checks().get(name)
 
 
@@ -53,7 +53,7 @@ def find_check(name: str) -> Check | None:
 def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
     for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.levels"):
         _import_all(name, skipped)
-    # Whatever was imported before: an analysis does not depend on earlier ones.
+    # Leave out skipped checks even if they were imported, so that an analysis does not depend on earlier ones.
     own = {name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)}
     return dict(sorted((own | _plugged_checks()).items()))
 
@@ -82,11 +82,13 @@ def monitor_checks(options: Options) -> dict[str, Check]:
 
 
 def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
-    """The names that a glob means: ``raft.*``; without a dot a whole family: ``raft``. monitors: further names.
+    """The names of the checks that match a glob such as ``raft.*``, or that belong to a family such as ``raft``.
+
+    monitors: more names to choose from.
 
     Raises
     ------
-    TracekitError: TK301 where nothing matches, with the nearest names.
+    TracekitError: TK301 if nothing matches, with the nearest names.
     """
     names = [*check_names(), *monitors]
     found = [n for n in names if fnmatchcase(n, pattern) or n.partition(".")[0] == pattern]
@@ -114,14 +116,14 @@ def formats() -> Mapping[str, Format]:
 
 @cache
 def exports() -> Mapping[str, Export]:
-    """Every way to write a trace by name, in order of name."""
+    """Every format that can be written, by name, in order of name."""
     modules = _import_all("tracekit.exports")
     found: list[Export] = [module.EXPORT for module in modules if hasattr(module, "EXPORT")]
     return {e.name: e for e in sorted(found, key=lambda e: e.name)}
 
 
 def _import_all(name: str, skipped: tuple[str, ...] = ()) -> list[ModuleType]:
-    """A module and all below it, but for those whose name and a dot begin with one of `skipped`."""
+    """Imports a module and all its submodules, except those under one of the `skipped` prefixes."""
     if f"{name}.".startswith(skipped):
         return []
     module = importlib.import_module(name)

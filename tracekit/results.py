@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Verdict(StrEnum):
-    """HOLDS says: this recorded run contains no violation. UNKNOWN is never a pass."""
+    """HOLDS means that this recorded run contains no violation. UNKNOWN is never a pass."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -31,7 +31,7 @@ class Verdict(StrEnum):
     NOT_APPLICABLE = "not-applicable"
 
     def __bool__(self) -> bool:
-        """As of a result: ``assert result.verdict`` passes for HOLDS only."""
+        """True only for HOLDS, so that ``assert result.verdict`` is safe."""
         return self == "holds"
 
 
@@ -45,7 +45,7 @@ EXIT_CODES: Mapping[Verdict, int] = {
 
 @immutable_value
 class WitnessEvent:
-    """One event of a witness: its public name, its source's place, and what it did, in a few words."""
+    """One event of a witness: its name, its place in the source file, and what it did, in a few words."""
 
     event: str
     text: str
@@ -54,9 +54,10 @@ class WitnessEvent:
 
 @immutable_value
 class Edge:
-    """Why one event of a witness comes before (or is tied to) another: ``message 207``, ``same process``.
+    """Why one event of a witness precedes another, or is linked to it: ``message 207``, ``same process``.
 
-    message: where one message carried it, the events at which that was sent and received.
+    reason: a statement with a `Link` code, or a plain phrase.
+    message: the send and the receive, if a single message links the two events.
     """
 
     start: str
@@ -67,13 +68,13 @@ class Edge:
 
 @immutable_value
 class Step:
-    """One step of a violation's story, which terminal and page tell alike.
+    """One step of a violation's story. The terminal and the report show the same steps.
 
     Attributes
     ----------
     event, text, source: see `WitnessEvent`.
-    after: the number of an earlier step that it follows from, counted from 1; None: of none.
-    tie: how it follows from that: ``message 27 from n3``; empty where it is simply the next of its process.
+    after: the number of the earlier step that it follows from, counted from 1, or None.
+    tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event of its process.
     message: see `Edge`.
     rival: whether it is one of `Violation.rivals`.
     """
@@ -93,20 +94,20 @@ IN_TURN = ("same process", "same session")
 
 @dataclass(frozen=True)
 class Violation:
-    """One breach of a property.
+    """One violation of a property.
 
     Attributes
     ----------
-    anomaly: stable code: ``two-leaders-in-term``.
-    summary: one sentence, or two, that an engineer understands without the witness.
-    events: the few events that show it, in an order that respects happens-before; the last is where the rule broke.
-    edges: ties between those events, each with its reason.
-    facts: numbers and names behind the sentence; plain JSON values.
-    damage: what came of it in this run, or may still come; empty where that was not determined.
-    moment: what the family's picture of it shows, plain JSON: ``picture`` names the picture, see
-        ``tracekit/report/html/static/families``; the rest is what it draws. None: it has none.
-    check: the check that found it; `Result.violations` fills it in.
-    rivals: events that conflict with the last one and are just as much in question, such as the other of two leaders.
+    anomaly: a stable code: ``two-leaders-in-term``.
+    summary: one or two sentences that an engineer understands without the witness.
+    events: the few events that show it, in an order that respects happens-before. The last one breaks the rule.
+    edges: the links between those events, each with its reason.
+    facts: the numbers and names behind the summary, as plain JSON values.
+    damage: its consequence in this run, actual or possible. Empty if that was not determined.
+    moment: the data for the family's picture, as plain JSON, or None. Its key ``picture`` names a file in
+        ``tracekit/report/html/static/families``.
+    check: the check that found it. `Result.violations` fills this in.
+    rivals: events that conflict with the last one and are equally suspect, such as the other of two leaders.
     """
 
     anomaly: str
@@ -121,13 +122,13 @@ class Violation:
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """The story: each event with what ties it to an earlier one; at the last one the rule was broken."""
+        """The story: each event with its link to an earlier one. The last step breaks the rule."""
         numbers = {event.event: number for number, event in enumerate(self.events, 1)}
         return tuple(self._step(number, event, numbers) for number, event in enumerate(self.events, 1))
 
     @property
     def argument(self) -> tuple[str, ...]:
-        """The reasons of edges that are whole sentences. They stand below the steps, and not beside them."""
+        """The reasons of edges that are whole sentences. They are shown below the steps."""
         return tuple(edge.reason for edge in self.edges if edge.reason.endswith("."))
 
     def _step(self, number: int, event: WitnessEvent, numbers: Mapping[str, int]) -> Step:
@@ -141,37 +142,37 @@ class Violation:
         return Step(event.event, event.text, event.source, numbers.get(edge.start), tie, edge.message, rival)
 
 
-def _tie(edge: Edge, next_to_it: bool) -> str:
-    """What ties a step to an earlier one; next_to_it: to the one right before it, which need not be named."""
+def _tie(edge: Edge, adjacent: bool) -> str:
+    """Words the link to an earlier step. adjacent: that step is directly above, so it need not be named."""
     if edge.reason in IN_TURN:
-        return "" if next_to_it else f"after {edge.start}"
+        return "" if adjacent else f"after {edge.start}"
     if edge.reason == "read-from":
         return f"written at {edge.start}"
     if edge.reason.startswith("message"):
         sender = edge.message[0] if edge.message else edge.start
-        return f"{edge.reason} from {sender.rpartition(':')[0] if next_to_it or edge.message else edge.start}"
-    return edge.reason if next_to_it else f"{edge.reason} ({edge.start})"
+        return f"{edge.reason} from {sender.rpartition(':')[0] if adjacent or edge.message else edge.start}"
+    return edge.reason if adjacent else f"{edge.reason} ({edge.start})"
 
 
 @rejects_old_order(suspected=bool)
 @dataclass(frozen=True)
 class CheckResult:
-    """What one check found. A check fills in what it found; the analysis adds name, seconds and whether it counts.
+    """What one check found. The analysis fills in `check`, `required` and `seconds`.
 
     Attributes
     ----------
-    examined: how much of what was looked at, by unit: ``{"elections": 31}``.
-    violations: the first few, root causes first; `violations_total` counts all.
-    reasons: why the check cannot decide (a missing field is named, an exhausted budget told); empty: it decided.
-    tried: what a user may do about a reason: ``--budget 10m``.
-    suspected: what would be violations, if something that is not recorded did not perhaps explain them; the first few.
+    examined: how much was examined, by unit: ``{"elections": 31}``.
+    violations: the first few, root causes first. `violations_total` counts them all.
+    reasons: why the check cannot decide, such as a missing field or an exhausted budget. Empty if it decided.
+    tried: what the user can do about a reason: ``--budget 10m``.
+    suspected: the first few would-be violations that unrecorded events might explain.
     applicable: whether any of the property's events occur.
     method: how it was decided: ``zones (unique values)``.
-    certificate: short evidence for HOLDS where there is one (a linearization), plain JSON.
-    facts: measurements for people, plain JSON values by name.
+    certificate: short evidence for HOLDS, such as a linearization, as plain JSON.
+    facts: measurements, as plain JSON values by name.
     remark: the measurements as one line.
-    rests_on: what else the verdict supposes, one phrase each: ``model: kv (declared)``.
-    broken_assumptions: assumptions of the protocol that this run was seen to break; beside the verdict, never instead.
+    rests_on: what the verdict assumes, one phrase each: ``model: kv (declared)``.
+    broken_assumptions: the protocol's assumptions that this run breaks. They never replace the verdict.
     """
 
     examined: Mapping[str, int] = field(default_factory=dict)
@@ -194,7 +195,7 @@ class CheckResult:
 
     @property
     def verdict(self) -> Verdict:
-        """Derived, never set: a violation, else a reason for doubt, else nothing examined, else it holds."""
+        """Derived from the findings. A violation wins over a reason for doubt, and HOLDS needs something examined."""
         if self.violations_total or self.violations:
             return Verdict.VIOLATED
         if self.reasons:
@@ -204,7 +205,7 @@ class CheckResult:
         return Verdict.HOLDS
 
     def __bool__(self) -> bool:
-        """Only what holds is true."""
+        """True only if the check holds."""
         return self.verdict is Verdict.HOLDS
 
     def to_json(self) -> dict[str, Any]:
@@ -220,12 +221,12 @@ class CheckResult:
             "reasons": list(self.reasons),
             "reason_codes": _codes(self.reasons),
             "tried": list(self.tried),
-            "suspected": [_violation(v) for v in self.suspected],
+            "suspected": [_violation_json(v) for v in self.suspected],
             "certificate": self.certificate,
             "facts": dict(self.facts),
             "remark": self.remark,
             "violations_total": self.violations_total or len(self.violations),
-            "violations": [_violation(v) for v in self.violations],
+            "violations": [_violation_json(v) for v in self.violations],
         }
 
 
@@ -233,7 +234,7 @@ def _codes(statements: tuple[str, ...]) -> list[str]:
     return [str(code_of(statement)) for statement in statements]
 
 
-def _violation(violation: Violation) -> dict[str, Any]:
+def _violation_json(violation: Violation) -> dict[str, Any]:
     return {
         "anomaly": violation.anomaly,
         "summary": violation.summary,
@@ -252,7 +253,7 @@ def _violation(violation: Violation) -> dict[str, Any]:
 
 @immutable_value
 class TraceSummary:
-    """What the result says about the trace that it is about."""
+    """A summary of the trace that a result is about."""
 
     path: str
     digest: str
@@ -304,7 +305,7 @@ class Result:
 
     @property
     def verdict(self) -> Verdict:
-        """Violated if one required check is; unknown if one is undecided or nothing was examined; else holds."""
+        """VIOLATED if a required check is. UNKNOWN if one is undecided or nothing was examined. Otherwise HOLDS."""
         verdicts = [c.verdict for c in self.required]
         if Verdict.VIOLATED in verdicts:
             return Verdict.VIOLATED
@@ -315,7 +316,7 @@ class Result:
 
     @property
     def exit_code(self) -> int:
-        """0 all required checks hold, 1 one is violated, 3 none violated and one undecided, or nothing examined."""
+        """0 if the run holds, 1 if it is violated, and 3 if it is unknown."""
         return EXIT_CODES[self.verdict]
 
     def __bool__(self) -> bool:
@@ -324,7 +325,7 @@ class Result:
 
     @property
     def violations(self) -> tuple[Violation, ...]:
-        """Those of the required checks; of each check the first few (`CheckResult.violations_total` counts all)."""
+        """The first few violations of each required check. `CheckResult.violations_total` counts them all."""
         return tuple(replace(violation, check=c.check) for c in self.required for violation in c.violations)
 
     def __getitem__(self, name: str) -> CheckResult:
@@ -360,7 +361,7 @@ class Result:
         write_report(self, self.require_execution(), path)
 
     def require_execution(self) -> Execution:
-        """`execution`. Raises TracekitError TK320 if it was not kept."""
+        """Returns `execution`. Raises TracekitError TK320 if it was not kept."""
         if self.execution is None:
             raise TracekitError("TK320", "this result has not kept its run", help="get it from tracekit.analyze")
         return self.execution

@@ -1,7 +1,7 @@
-"""Sets and orders of integers, by sorting.
+"""Array types, and sets and orders of integers.
 
-NumPy has these functions, but since version 2.3 it finds distinct values with a hash table. For a million different
-ones that takes about a second, some fifty times as long as sorting them.
+NumPy has these set functions too, but since version 2.3 it finds distinct values with a hash table. For a million
+different values that takes about a second, some fifty times as long as sorting them.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ Rows = NDArray[np.int64]
 """Row numbers in a trace."""
 
 FEW = 4
-"""So many values are best compared one by one."""
+"""Up to this many values are fastest to compare one by one."""
 MANY = 2048
-"""From so many values on it pays to look at their range first."""
+"""From this many values on, it pays to look at their range first."""
 
 
 def unique(values: ArrayLike) -> NDArray[Any]:
@@ -42,7 +42,7 @@ def difference(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
 
 
 def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
-    """Which values are among some others. O(n log m); O(n + m) where those lie close together."""
+    """Which values occur in `among`. O(n log m), or O(n + m) if those lie close together."""
     values, among = np.asarray(values), np.ravel(among)
     if len(among) <= FEW:
         found = np.zeros(values.shape, np.bool_)
@@ -52,15 +52,15 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
     if values.dtype.kind != "i" or among.dtype.kind != "i":
         return np.isin(values, among)
     if int(among.max()) - int(among.min()) < 4 * (values.size + len(among)):
-        return np.isin(values, among)  # by a table
-    distinct, codes = factorize(values.ravel())  # a binary search is quick only for values that come in order
+        return np.isin(values, among)  # NumPy uses a lookup table
+    distinct, codes = factorize(values.ravel())  # binary search is fast only for sorted queries
     among = np.sort(among)
     there: NDArray[np.bool_] = among[np.searchsorted(among[:-1], distinct)] == distinct
     return there[codes].reshape(values.shape)
 
 
 def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
-    """The distinct values, ascending, and the place of each value in them. O(n log n); O(n) if they lie close."""
+    """The distinct values, ascending, and each value's index among them. O(n log n), or O(n) if they lie close."""
     values = np.asarray(values)
     if values.size < MANY or values.ndim != 1 or values.dtype.kind != "i":
         return np.unique(values, return_inverse=True)

@@ -1,4 +1,4 @@
-"""Code that is not ours: what installed packages offer through entry points, and how its failures are reported."""
+"""Loads what installed packages offer through entry points, and reports their failures."""
 
 from __future__ import annotations
 
@@ -40,23 +40,23 @@ def installed(group: str, adopt: Callable[[str, Any], Mapping[str, T]], taken: C
         if _package(entry) == OWN:  # its failures are our bugs
             found |= adopt(entry.name, entry.load())
             continue
-        with _blaming(entry, "cannot be loaded"):
+        with _blame(entry, "cannot be loaded"):
             for name, offer in adopt(entry.name, entry.load()).items():
                 if name in taken or name in found:
                     raise ValueError(f"the name {name} is already taken")
-                found[name] = _guarded(offer, entry)
+                found[name] = _guard(offer, entry)
     return found
 
 
 def named(name: str, offer: Any, kind: type[T]) -> dict[str, T]:
-    """An offer under the name of its entry point. Raises TypeError if it is not of the right kind."""
+    """Names an offer after its entry point. Raises TypeError if it has the wrong type."""
     if not isinstance(offer, kind):
         raise TypeError(f"it is a {type(offer).__name__}, not a {kind.__module__}.{kind.__name__}")
     return {name: replace(offer, name=name)}  # type: ignore[type-var]
 
 
 def describe_failure(error: BaseException) -> str:
-    """An exception, and below it the last line that led to it outside of tracekit and the standard library."""
+    """Describes an exception, with the innermost line that is outside tracekit and the standard library."""
     import traceback
 
     lines = [f"{type(error).__name__}: {error}".removesuffix(": ")]
@@ -69,7 +69,7 @@ def describe_failure(error: BaseException) -> str:
 
 
 def _may_offer(folder: Path, group: str) -> bool:
-    """False if no package in a folder mentions the group: importlib.metadata takes 40 ms to import and say so."""
+    """False if no package in the folder mentions the group. This saves importing importlib.metadata (40 ms)."""
     try:
         entries = list(os.scandir(folder))
     except OSError:
@@ -86,13 +86,13 @@ def _package(entry: EntryPoint) -> str:
     return entry.dist.name if entry.dist else entry.module
 
 
-def _guarded(offer: Any, entry: EntryPoint) -> Any:
-    guard = _blaming(entry, "failed")
+def _guard(offer: Any, entry: EntryPoint) -> Any:
+    guard = _blame(entry, "failed")
     return replace(offer, **{name: guard(value) for name, value in vars(offer).items() if callable(value)})
 
 
 @contextmanager
-def _blaming(entry: EntryPoint, what: str) -> Iterator[None]:
+def _blame(entry: EntryPoint, what: str) -> Iterator[None]:
     try:
         yield
     except (TracekitError, MemoryError):

@@ -1,4 +1,4 @@
-"""Work for the other processors: Arrow and compiled kernels release the interpreter's lock."""
+"""Threads for work that releases the GIL, as Arrow and compiled kernels do."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ R = TypeVar("R")
 
 
 class Task(Generic[R]):
-    """A call in a thread that the process does not wait for as it ends, unlike those of `concurrent.futures`."""
+    """A call in a daemon thread. Unlike with `concurrent.futures`, the process can exit without waiting for it."""
 
     def __init__(self, call: Callable[[], R]) -> None:
         self._error: BaseException | None = None
@@ -29,9 +29,10 @@ class Task(Generic[R]):
             self._error = error
 
     def result(self, processor_s: float = inf) -> R:
-        """What the call returns or raises.
+        """Returns what the call returns, or raises what it raises.
 
-        Raises TimeoutError once this process has worked for so long, however busy the machine is. The call goes on.
+        Raises TimeoutError after `processor_s` seconds of processor time, so a busy machine does not cause one. The
+        call keeps running.
         """
         deadline = time.process_time() + processor_s
         while self._thread.is_alive():
@@ -44,8 +45,8 @@ class Task(Generic[R]):
 
 
 def prefetch(items: Iterator[T]) -> Iterator[T]:
-    """The same items, none of which is None. The next one is made in a thread while the caller works on this one."""
-    from concurrent.futures import ThreadPoolExecutor  # it ends before the caller closes what the items come from
+    """Yields the items, none of which may be None. A thread produces the next one while the caller works."""
+    from concurrent.futures import ThreadPoolExecutor  # joins its thread before the caller closes the source
 
     with ThreadPoolExecutor(1) as pool:
         coming = pool.submit(next, items, None)
@@ -55,7 +56,7 @@ def prefetch(items: Iterator[T]) -> Iterator[T]:
 
 
 def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
-    """The function of each item, on all processors."""
+    """Applies the function to each item, on all processors."""
     if len(items) < 2:
         return list(map(function, items))
     processors = threading.Semaphore(min(os.cpu_count() or 1, 8))

@@ -1,4 +1,4 @@
-"""Phrases that messages have in common (lists, plurals, times), and text from traces made safe to show."""
+"""Phrases that messages share (lists, plurals, times), and escaping for text from traces."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 
 
 def listed(names: Sequence[str], last: str = "and") -> str:
-    """``n1, n2 and n3``; last: what stands before the last one."""
+    """``n1, n2 and n3``. last: the word before the last name."""
     if not names:
         return "nobody"
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {last} {names[-1]}"
 
 
 def both(names: Sequence[str]) -> str:
-    """Of two: ``n1 and n2``; of one twice: ``n1, at two times,``."""
+    """``n1 and n2``, or ``n1, at two times,`` if the two names are the same."""
     return f"{names[0]} and {names[1]}" if names[0] != names[1] else f"{names[0]}, at two times,"
 
 
 def with_subjects(text: str, processes: Container[str]) -> str:
-    """Says what a number is where it begins a sentence and names a process: ``Process 5``, ``Processes 1 and 2``."""
+    """Puts "Process" before a process's number that starts a sentence: ``Process 5``, ``Processes 1 and 2``."""
 
     def subject(found: re.Match[str]) -> str:
         return f"{'Processes' if found[2] else 'Process'} {found[0]}" if found[1] in processes else found[0]
@@ -89,9 +89,9 @@ def as_int(text: str | None) -> int | None:
 
 
 def clean(text: str, lines: bool = False) -> str:
-    """Text from a trace, safe for a terminal: control and format characters (escapes, bidi marks) stand as codes.
+    """Makes text from a trace safe for a terminal, by escaping control and format characters such as bidi marks.
 
-    lines: whether the text may span lines; else a line feed stands as its code as well, so that no name fakes a line.
+    lines: keep line feeds. Otherwise they are escaped too, so that a name cannot fake a line of output.
     """
     return "".join(_visible(c) if c != "\n" or not lines else c for c in text)
 
@@ -103,17 +103,17 @@ def _visible(character: str) -> str:
 
 
 def as_json(value: Any) -> str:
-    """Indented JSON for people and programs; control and format characters stand as codes, as in `clean`."""
+    """Indented JSON, with control and format characters escaped as in `clean`."""
     return clean_json(json.dumps(value, ensure_ascii=False, indent=1))
 
 
 def clean_json(text: str) -> str:
-    """The same JSON, with control and format characters as codes."""
+    """The same JSON, with control and format characters escaped."""
     if text.isprintable():
         return text
     return "".join(c if c.isprintable() or c in "\n\r\t" else json.dumps(c)[1:-1] for c in text)
 
 
 def wrapped(text: str, width: int) -> list[str]:
-    """Lines of at most `width`, 20 or more; a longer word stands alone."""
+    """Wraps text to `width` columns, but at least 20. A longer word gets a line of its own."""
     return textwrap.wrap(text, max(width, 20), break_long_words=False, break_on_hyphens=False) or [""]

@@ -43,7 +43,7 @@ class Section:
 
 @immutable_value
 class Config:
-    """The sections of a file, of which later ones win; `given` on the command line wins over all."""
+    """The sections of a settings file. Later ones win, and the settings `given` by the caller win over all."""
 
     path: Path = Path("tracekit.toml")
     sections: tuple[Section, ...] = ()
@@ -51,11 +51,11 @@ class Config:
     given: Mapping[str, Any] = field(default_factory=dict)
 
     def settings(self, *files: str) -> Settings:
-        """The settings of a file, or of the run in several files: what is required of one is required of the run."""
+        """The settings of a file, or of a run in several files. A check required of one file is required of the run."""
         return Settings(**self._merge(files, lambda section: section.values) | dict(self.given))
 
     def describe(self, *files: str) -> tuple[str, ...]:
-        """What the file sets for a run, as a phrase among its assumptions; nothing if it sets nothing."""
+        """What the file sets for a run, worded as one of its assumptions. Empty if it sets nothing."""
         written = self._merge(files, lambda section: section.written)
         used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
@@ -79,10 +79,10 @@ class Config:
 
 
 def find_config() -> Config:
-    """The nearest settings in or above the current folder, within its repository. Raises as `read_config`."""
+    """The nearest settings in or above the current folder, within its repository. Raises as `read_config` does."""
     for folder in (Path.cwd(), *Path.cwd().parents):
         own, shared = (Path(relative(folder / name)) for name in ("tracekit.toml", "pyproject.toml"))
-        with suppress(OSError):  # a folder above may be somebody else's
+        with suppress(OSError):  # a parent folder may be unreadable
             if own.is_file():
                 return read_config(own, trusted=False)
             if shared.is_file() and re.search(rb"(?m)^[\s\[]*tool\.tracekit[\].\s]", shared.read_bytes()):
@@ -93,11 +93,11 @@ def find_config() -> Config:
 
 
 def read_config(path: Path, trusted: bool = True) -> Config:
-    """Reads and validates a whole file. trusted: the user named it, so the code that it names may run.
+    """Reads and validates a settings file. trusted: the user named it, so it may run Python code.
 
     Raises
     ------
-    TracekitError: TK340 for what is no TOML, TK341 for a wrong key or value, TK342 for code that is not trusted.
+    TracekitError: TK340 if it is not TOML, TK341 for a wrong key or value, TK342 for code that is not trusted.
     """
     import tomllib
 
@@ -130,17 +130,17 @@ class _Parser:
 
     def config(self, table: dict[str, Any], prefix: str) -> Config:
         self.start = min(self.find(rf"^\s*\[+{prefix}"), default=0) if prefix else 0
-        self.known(table, (*KEYS, "baseline", "overrides"))
+        self.check_keys(table, (*KEYS, "baseline", "overrides"))
         header = f"{prefix}.overrides".lstrip(".")
         overrides = table.pop("overrides", [])
         if not isinstance(overrides, list) or not all(isinstance(one, dict) for one in overrides):
-            raise self.wrong("overrides", f"tables that each begin with [[{header}]]")
-        baseline = self.beside(self.text("baseline", table.pop("baseline"))) if "baseline" in table else None
+            raise self.wrong_value("overrides", f"tables that each begin with [[{header}]]")
+        baseline = self.resolve(self.text("baseline", table.pop("baseline"))) if "baseline" in table else None
         sections = [self.section(("**",), table)]
         starts = iter(self.find(rf"^\s*\[\[\s*{header}"))
         for override in overrides:
             self.start = next(starts, self.start)
-            self.known(override, (*KEYS, "paths"))
+            self.check_keys(override, (*KEYS, "paths"))
             if not override.get("paths"):
                 want = 'paths = ["runs/*.jsonl"]'
                 raise TracekitError("TK341", "this section has no paths", at=self.at("overrides"), want=want)
@@ -152,7 +152,7 @@ class _Parser:
         values = {_field(key): self.value(key, value) for key, value in written.items()}
         self.monitors = values.get("monitor", self.monitors)
         for key in sorted(values, key=lambda key: key != "monitor"):  # checks may name the monitors' rules
-            with self.located(key):
+            with self.pointing_at(key):
                 Settings(**{"monitor": self.monitors if key == "check" else (), key: values[key]}).validate()
         return Section(paths, values, written)
 
@@ -165,36 +165,36 @@ class _Parser:
             return tuple(self.code(key, name) for name in value) if key == "monitor" else value
         if key in FLAGS:
             if not isinstance(value, bool):
-                raise self.wrong(key, "true or false")
+                raise self.wrong_value(key, "true or false")
             return value
         if key in DURATIONS:
             try:
                 return parse_duration(str(value))
             except ValueError:
-                raise self.wrong(key, 'a duration with its unit: "5ms", "60s", "10m"') from None
+                raise self.wrong_value(key, 'a duration with its unit: "5ms", "60s", "10m"') from None
         if key == "causality" and value not in ("sessions", "messages", "both"):
-            raise self.wrong(key, '"sessions", "messages" or "both"')
+            raise self.wrong_value(key, '"sessions", "messages" or "both"')
         text = self.text(key, value)
         return self.code(key, text) if key == "model" and names_file(text) else text
 
     def assumptions(self, facts: Any) -> Any:
         if not isinstance(facts, dict):
-            raise self.wrong("assume", "a table: assume.channels.fifo = true")
-        self.known(facts, ASSUMPTIONS)
+            raise self.wrong_value("assume", "a table: assume.channels.fifo = true")
+        self.check_keys(facts, ASSUMPTIONS)
         for key, value in facts.items():
             try:
                 Run.from_json(json.dumps({key: value}), "")
             except TracekitError as error:
-                raise self.wrong(key, error.want) from None
+                raise self.wrong_value(key, error.want) from None
             except TypeError:
-                raise self.wrong(key, "no dates or times") from None
-        self.known(facts.get("channels", {}), CHANNELS)
-        self.known(facts.get("bounds", {}), BOUNDS)
+                raise self.wrong_value(key, "no dates or times") from None
+        self.check_keys(facts.get("channels", {}), CHANNELS)
+        self.check_keys(facts.get("bounds", {}), BOUNDS)
         return facts
 
     def format(self, name: str) -> str:
-        name = self.beside(name) if name.endswith(".toml") else name
-        with self.located("from"):
+        name = self.resolve(name) if name.endswith(".toml") else name
+        with self.pointing_at("from"):
             validate_format(name)
         return name
 
@@ -202,23 +202,23 @@ class _Parser:
         if not self.trusted:  # the folder may be an archive of logs from a stranger
             hint = f"if you trust it: --config {self.path}; else: --no-config"
             raise TracekitError("TK342", "these settings would run Python code", at=self.at(key), help=hint)
-        return self.beside(name)
+        return self.resolve(name)
 
-    def beside(self, name: str) -> str:
+    def resolve(self, name: str) -> str:
         return str(self.path.parent / name)
 
     def text(self, key: str, value: Any) -> str:
         if not isinstance(value, str) or not value:
-            raise self.wrong(key, "a name in quotes")
+            raise self.wrong_value(key, "a name in quotes")
         return value
 
     def texts(self, key: str, value: Any) -> tuple[str, ...]:
         items = value if isinstance(value, list) else [value]
         if not all(isinstance(item, str) and item for item in items):
-            raise self.wrong(key, "a string, or a list of strings")
+            raise self.wrong_value(key, "a string, or a list of strings")
         return tuple(items)
 
-    def known(self, table: Mapping[str, Any], keys: Collection[str]) -> None:
+    def check_keys(self, table: Mapping[str, Any], keys: Collection[str]) -> None:
         for key in table:
             if key not in keys:
                 near = ["from"] if key.startswith(("mapping", "format")) else nearest(key, keys, 1)
@@ -226,12 +226,12 @@ class _Parser:
                 want = ", ".join(sorted(keys))
                 raise TracekitError("TK341", f"there is no setting {key} here", at=self.at(key), want=want, help=hint)
 
-    def wrong(self, key: str, want: str | None) -> TracekitError:
+    def wrong_value(self, key: str, want: str | None) -> TracekitError:
         return TracekitError("TK341", f"{key} has a wrong value", at=self.at(key), want=want)
 
     @contextmanager
-    def located(self, key: str) -> Iterator[None]:
-        """Errors that speak of an option speak of the line instead."""
+    def pointing_at(self, key: str) -> Iterator[None]:
+        """Makes errors point at the line of the file instead of at an option."""
         try:
             yield
         except TracekitError as error:

@@ -1,4 +1,4 @@
-"""Which files are meant by folders and globs."""
+"""Expands folders and globs into files, and matches paths against globs."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ def _walk(folder: Path, seen: set[Path]) -> Iterator[Path]:
         yield folder
         return
     stored = [folder / name for name in STORED if folder / name in entries]
-    if len(stored) > 1 or (stored and folder / "results.edn" in entries):  # by Jepsen: the rest repeats the history
+    if len(stored) > 1 or (stored and folder / "results.edn" in entries):  # Jepsen's other files repeat the history
         entries = stored[:1]
     for entry in entries:
         if entry.name.startswith("."):
@@ -104,17 +104,17 @@ def _is_own_output(path: Path) -> bool:
     try:
         with path.open("rb") as file:
             return bool(OWN_OUTPUT.match(file.read(100)))
-    except OSError:  # the reader will say so
+    except OSError:  # the reader will report it
         return False
 
 
 def relative(path: str | Path, root: str | Path = ".") -> str:
-    """The path as seen from a folder, with forward slashes."""
+    """The path relative to a folder, with forward slashes."""
     return Path(os.path.relpath(path, root)).as_posix()
 
 
 def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
-    """Whether a glob, seen from `root`, means the path or a folder above it. ``*`` stops at a slash, ``**`` not."""
+    """Whether a glob relative to `root` matches the path or a folder above it. Only ``**`` matches across slashes."""
     here, folder = os.getcwd(), str(root)  # noqa: PTH109 (a large baseline asks a million times)
     parts = _parts(here, ".", path, folder)
     return any(_begins_with(parts, _parts(here, folder, pattern, folder)) for pattern in patterns)
@@ -122,7 +122,7 @@ def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
 
 @cache
 def _parts(here: str, start: str, path: str, root: str) -> tuple[str, ...]:
-    """A path that begins at `start`, as seen from `root`; both folders are seen from `here`."""
+    """The parts of `path`, made relative to `root` instead of `start`. Both folders are relative to `here`."""
     return Path(relative(Path(here, start, path), Path(here, root))).parts
 
 

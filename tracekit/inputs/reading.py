@@ -1,4 +1,4 @@
-"""read_traces(): any file that holds executions, recognised by its content."""
+"""Reads the executions in one file, and recognises its format by its content."""
 
 from __future__ import annotations
 
@@ -62,11 +62,11 @@ def read_traces(
     """
     path = Path(path)
     if str(path) == "-" or path.is_fifo():
-        return _piped(path, format)
+        return _read_pipe(path, format)
     if not path.exists():
         sample = find_sample(str(path))
         if sample is None:
-            raise TracekitError("TK101", "there is no such file", at=str(path), help=_near_files(path))
+            raise TracekitError("TK101", "there is no such file", at=str(path), help=_suggest_files(path))
         path = sample
     if path.is_dir():
         if owner := next((known for known in formats().values() if known.can_read_folder(path)), None):
@@ -74,7 +74,7 @@ def read_traces(
         path = _history_in(path)
     if format is not None and not isinstance(format, str):
         if len(format) > 1:
-            return _best_reading(path, format, progress)
+            return _read_with_best_format(path, format, progress)
         format = format[0] if format else None
     try:
         head = head_of(path)
@@ -87,17 +87,12 @@ def read_traces(
 
         found = read_mapped(path, Path(format))
     else:
-        found = _named(format).read(path) if format else _recognised(path, head).read(path)
+        found = _format_named(format).read(path) if format else _recognise(path, head).read(path)
     return [without_repetitions(trace) for trace in found]
 
 
 def read_span_files(paths: Sequence[str], formats: Sequence[str]) -> list[Trace]:
-    """The one execution in several files that a mapping with ``[spans]`` reads; nothing for any other format.
-
-    Raises
-    ------
-    TracekitError: as `read_traces`.
-    """
+    """Reads several files as one execution if the format is a mapping with ``[spans]``. Otherwise returns nothing."""
     if len(paths) < 2 or len(formats) != 1 or not formats[0].endswith(".toml"):
         return []
     from tracekit.mappings.mapped import read_spans_with
@@ -108,18 +103,18 @@ def read_span_files(paths: Sequence[str], formats: Sequence[str]) -> list[Trace]
 
 
 def validate_format(name: str) -> None:
-    """Raises TracekitError TK2xx unless this is the name of a format, or of a mapping file without mistakes."""
+    """Raises TracekitError TK2xx unless this names a format or a valid mapping file."""
     if name.endswith(".toml"):
         from tracekit.mappings.mapping import load_mapping
 
         load_mapping(Path(name))
     elif name != NATIVE:
-        _named(name)
+        _format_named(name)
 
 
-def _best_reading(path: Path, formats: Sequence[str], progress: Progress | None) -> list[Trace]:
-    """As the format reads it that sets fewest rows aside; of equals the one that finds most fields, then the first."""
-    for name in formats:  # a mistake in one of them is no reason to take another
+def _read_with_best_format(path: Path, formats: Sequence[str], progress: Progress | None) -> list[Trace]:
+    """Reads with the format that skips the fewest rows. Ties go to the one with most fields, then to the first."""
+    for name in formats:  # a broken mapping is an error, not a reason to use another
         validate_format(name)
     readings: list[tuple[int, int, int, list[Trace]]] = []
     refused: list[str] = []
@@ -140,8 +135,8 @@ def _best_reading(path: Path, formats: Sequence[str], progress: Progress | None)
     return min(readings)[-1]
 
 
-def _piped(path: Path, format: str | Sequence[str] | None) -> list[Trace]:
-    """Readers go through a file twice, so a pipe's contents are kept in one for as long as that takes."""
+def _read_pipe(path: Path, format: str | Sequence[str] | None) -> list[Trace]:
+    """Copies a pipe into a temporary file, because readers go through their input twice."""
     name = "stdin" if str(path) == "-" else path.name
     with tempfile.TemporaryDirectory(prefix="tracekit-") as folder:
         copy = Path(folder, name)
@@ -173,7 +168,7 @@ def _history_in(folder: Path) -> Path:
     return history
 
 
-def _named(name: str) -> Format:
+def _format_named(name: str) -> Format:
     known = formats()
     if name not in known:
         near = nearest(name, [*known, NATIVE])
@@ -187,10 +182,10 @@ def _named(name: str) -> Format:
     return known[name]
 
 
-def _recognised(path: Path, head: bytes) -> Format:
+def _recognise(path: Path, head: bytes) -> Format:
     if not head:
         raise TracekitError("TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE)
-    # A file may be one line of many megabytes: all of it is looked at only if its beginning does not tell.
+    # A file may be a single line of many megabytes. Look at all of it only if its beginning is not enough.
     fitting = [f for f in formats().values() if f.can_read(path, head[:HEAD])]
     if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
         fitting = [f for f in formats().values() if f.can_read(path, head)]
@@ -220,7 +215,7 @@ def _recognised(path: Path, head: bytes) -> Format:
 
 
 def suggest_mapping(paths: Sequence[Path]) -> str:
-    """A mapping that fits files of one kind, where one can be drafted."""
+    """Help for files of one unknown kind: the commands that draft a mapping and use it, if one can be drafted."""
     from tracekit.mappings.drafts.infer import draft
 
     try:
@@ -235,7 +230,7 @@ def suggest_mapping(paths: Sequence[Path]) -> str:
     )
 
 
-def _near_files(path: Path) -> str | None:
+def _suggest_files(path: Path) -> str | None:
     folder = path.parent
     if not folder.is_dir():
         return None

@@ -1,6 +1,6 @@
-"""What comes with tracekit to learn from: sample traces, and the tour of the theory that uses them.
+"""Finds the sample traces and the tour of the theory.
 
-In a checkout they are in folders of their own; an installed package has them inside (`pyproject.toml`).
+In a checkout they have top-level folders. An installed package has them inside it (`pyproject.toml`).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ def find_sample(name: str) -> Path | None:
 
 
 def samples() -> list[dict[str, Any]]:
-    """Every sample with its name, what it is about, and what its manifest says."""
+    """Every sample's entry in the manifest, with its name and summary."""
     import tomllib
 
     manifest = tomllib.loads((_folder("sample_traces", "sample_traces") / "MANIFEST.toml").read_text("utf-8"))

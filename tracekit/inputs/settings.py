@@ -59,7 +59,7 @@ class Settings:
 
     @property
     def files(self) -> tuple[str, ...]:
-        """What may be names of files that are read: mappings, monitors, a model."""
+        """The files that these settings may read: mappings, monitors and a model."""
         model = self.model if isinstance(self.model, str) and names_file(self.model) else None
         code = [name for name in (*self.monitor, model) if isinstance(name, str)]
         return (*self.from_, *(split_name(name)[0] for name in code))
@@ -89,6 +89,6 @@ class Settings:
 
 
 def overlay(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
-    """Two tables as one. The upper one wins; tables within them are merged in the same way."""
+    """Merges two tables recursively. Values from `above` win."""
     nested = (key for key in above if isinstance(above[key], dict) and isinstance(below.get(key), dict))
     return {**below, **above, **{key: overlay(below[key], above[key]) for key in nested}}

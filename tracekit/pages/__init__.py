@@ -1,4 +1,4 @@
-"""What each check means: one Markdown page a family, read by ``tracekit explain``, by the reports and on GitHub."""
+"""What each check means: one Markdown page per family, shown by ``tracekit explain`` and in reports."""
 
 from __future__ import annotations
 

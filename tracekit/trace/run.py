@@ -1,4 +1,4 @@
-"""What a trace says about its run beside the events: the metadata entry ``tracekit.run``."""
+"""What a trace declares about its run, apart from the events: the metadata entry ``tracekit.run``."""
 
 from __future__ import annotations
 
@@ -15,25 +15,26 @@ from tracekit.errors import TracekitError
 @rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)
 @dataclass(frozen=True)
 class Run:
-    """Declared facts about a run. Everything is optional; what is not declared is not assumed silently.
+    """Declared facts about a run. All are optional, and nothing undeclared is assumed silently.
 
     Attributes
     ----------
-    system, protocol, network: names for people; `protocol` is one of ``tracekit list protocols`` in our own runs.
-    seed, command: what makes the run again.
-    n, f: how many processes run the protocol; how many of them may be faulty.
-    byzantine: processes that do not keep to the protocol, where somebody knows: rules speak of the others.
-    claims: globs of the checks that the run promises to pass; None: nothing was claimed (an empty list claims nothing).
-    undecidable: globs of checks for which this kind of recording lacks evidence: if unknown, they are only measured.
-    unsure, unread: open questions of a mapping. With the first no check is violated; with the second none holds.
-    model: the sequential specification of the recorded operations, ``kv``.
-    clocks: process -> clock domain (text), or ``{"skew_ns": bound}``.
-    coverage: process -> ``{"start": bool, "end": bool}``: whether its first and last events were recorded.
-    channels: ``{"reliable": bool, "fifo": bool}``, where declared.
-    bounds: ``{"delay_ns": int, "skew_ns": int, ...}``, where declared.
-    quiescent: whether the run was left alone until nothing moved; None: not said.
-    broken_assumptions: what the recorder knows that the run broke of its protocol's assumptions.
-    other: keys that this version does not know, kept as they came.
+    system, protocol, network: names for people. In our own runs, `protocol` is one of ``tracekit list protocols``.
+    seed, command: how to reproduce the run.
+    n, f: how many processes run the protocol, and how many of them may be faulty.
+    byzantine: processes known not to follow the protocol. Rules apply only to the others.
+    claims: globs of the checks that the run promises to pass. None means undeclared; an empty tuple claims nothing.
+    undecidable: globs of checks that this kind of recording may lack evidence for. If unknown, they do not count.
+    unsure, unread: open questions of a mapping. While `unsure` has one, no check is violated. While `unread` has one,
+        no check holds.
+    model: the sequential specification of the recorded operations, such as ``kv``.
+    clocks: by process, the name of its clock domain or ``{"skew_ns": bound}``.
+    coverage: by process, ``{"start": bool, "end": bool}``: whether its first and last events were recorded.
+    channels: ``{"reliable": bool, "fifo": bool}``, as far as declared.
+    bounds: ``{"delay_ns": int, "skew_ns": int, ...}``, as far as declared.
+    quiescent: whether the run was left idle until nothing changed. None means undeclared.
+    broken_assumptions: the protocol's assumptions that the recorder knows the run to break.
+    other: keys that this version does not know, kept unchanged.
     """
 
     system: str | None = None
@@ -59,18 +60,18 @@ class Run:
 
     @property
     def partial(self) -> frozenset[str]:
-        """Processes of which the start or the end is declared not to be recorded."""
+        """Processes whose start or end is declared missing."""
         return frozenset(
             name for name, part in self.coverage.items() if not (part.get("start", True) and part.get("end", True))
         )
 
     @classmethod
     def from_json(cls, text: str | bytes, at: str) -> Run:
-        """The metadata entry of a file.
+        """Parses the metadata entry of a file.
 
         Raises
         ------
-        TracekitError: TK107 where the entry is no JSON object or a known key has a wrong type.
+        TracekitError: TK107 if the entry is not a JSON object, or a known key has the wrong type.
         """
         try:
             raw = parse_shallow(json.loads, text)
@@ -124,7 +125,7 @@ def _maps_to(kind: type) -> Any:
 
 
 def _is_span(value: object) -> bool:
-    """An integer that times can be compared with: they are within 2^62 ns as well."""
+    """Whether this is an integer within 2^62, like the times that it is compared with."""
     return isinstance(value, int) and not isinstance(value, bool) and abs(value) < 1 << 62
 
 
