@@ -1,4 +1,4 @@
-"""The entry point of the pytest plugin. Every project beside tracekit loads it, so it imports nothing more of ours."""
+"""The entry point of the pytest plugin. Every project that has tracekit installed loads it, so it imports little."""
 
 from __future__ import annotations
 
@@ -31,8 +31,10 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 class PlainImports:
-    """Finds our modules before pytest does. It rewrites the asserts of all packages that come with a plugin, and so
-    would compile hundreds of modules anew in every fresh environment."""
+    """Finds our modules before pytest does, so that it does not rewrite their asserts.
+
+    pytest does that for every package with a plugin, and would recompile hundreds of modules in each fresh environment.
+    """
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: object = None) -> ModuleSpec | None:
         return PathFinder.find_spec(name, path) if name.startswith(("tracekit.", "reference_impls.")) else None

@@ -1,1 +1,1 @@
-"""Many recordings at once: a project's settings, its known violations, and the formats that CI hosts read."""
+"""tracekit in CI: the baseline of known violations, and the formats that CI hosts read."""

@@ -1,4 +1,4 @@
-"""Known violations, which do not fail the command. See docs/decisions/0041-ci.md for what makes one the same."""
+"""Known violations, which do not fail the command. docs/decisions/0041-ci.md says how they are matched."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ SCHEMA = "tracekit.baseline/1"
 
 @immutable_value
 class Entry:
-    """In a run whose files all match `paths`, `check` may find these anomalies, so many times (None: any number)."""
+    """In a run whose files all match `paths`, `check` may find these anomalies, `at_most` times (None: no limit)."""
 
     paths: Sequence[str]
     check: str
@@ -32,7 +32,7 @@ class Entry:
     reason: str = ""
 
     def widened(self, found: CheckResult) -> Entry:
-        """The narrowest entry that also accepts what was found; equal to this one if it does already."""
+        """The narrowest entry that also accepts this result. It equals this entry if that already accepts it."""
         new = sorted({violation.anomaly for violation in found.violations} - set(self.anomalies))
         at_most = None if self.at_most is None else max(self.at_most, found.violations_total, len(found.violations))
         return replace(self, anomalies=[*self.anomalies, *new], at_most=at_most)
@@ -44,13 +44,13 @@ class Entry:
 
 @dataclass
 class Baseline:
-    """The entries of a file. Their paths are seen from its folder."""
+    """The entries of a baseline file. Their paths are relative to its folder."""
 
     path: Path
     entries: list[Entry]
 
     def apply(self, run: CheckedRun, widen: bool = False) -> CheckedRun:
-        """The run with its known violations marked. widen: all of them become known first."""
+        """Marks the run's known violations. widen: first add all its violations to the baseline."""
         accepted, exceeded = {}, {}
         for check in (check for check in run.result.required if check.verdict is Verdict.VIOLATED):
             if widen:
@@ -63,7 +63,7 @@ class Baseline:
         return replace(run, accepted=accepted, exceeded=exceeded)
 
     def mark_gone(self, runs: Sequence[CheckedRun]) -> list[CheckedRun]:
-        """The runs; of those that an entry which is gone covers, the first says so."""
+        """For each entry whose violations are gone, marks the first run that the entry covers."""
         marked = list(runs)
         for entry in self.entries:
             if self._is_gone(entry, runs):
@@ -93,7 +93,7 @@ class Baseline:
         return all(matches(file, entry.paths, self.path.parent) for file in run.files)
 
     def _is_gone(self, entry: Entry, runs: Sequence[CheckedRun]) -> bool:
-        """It takes evidence: a check that did not run, is unknown, or saw only some of the logs, gives none."""
+        """Whether the check was seen to hold. One that did not run, is unknown or saw only some logs proves nothing."""
         covered = [run for run in runs if self._covers(entry, run)]
         files = [file for run in covered for file in run.files]
         all_read = all(any(matches(file, [path], self.path.parent) for file in files) for path in entry.paths)
@@ -102,7 +102,7 @@ class Baseline:
 
 
 def read_baseline(path: Path, create: bool = False) -> Baseline:
-    """create: a file that is not there is an empty baseline. Raises TracekitError TK344 for anything else amiss."""
+    """Reads a baseline, or raises TracekitError TK344. create: treat a missing file as an empty baseline."""
     try:
         raw = parse_shallow(json.loads, path.read_bytes())
     except FileNotFoundError:

@@ -48,7 +48,7 @@ def append_summary(outcome: Outcome, path: Path) -> None:
 
 
 def _details(case: Case, first: bool) -> str:
-    """Recorded text stands only in code, where it makes no link, image or mention."""
+    """Recorded text appears only in code spans, where it cannot become a link, an image or a mention."""
     text = shorten(case.text, 20_000)
     fence = "`" * (max(map(len, re.findall("`+", text)), default=0) + 3)
     check, place = (f"<code>{html.escape(shorten(str(part), 500))}</code>" for part in (case.check, case.place))

@@ -10,9 +10,9 @@ from xml.etree.ElementTree import Element, SubElement, indent, tostring
 from tracekit.ci.outcome import Case, Outcome, Status, shorten
 
 TAGS = {Status.VIOLATED: "failure", Status.UNKNOWN: "error", Status.UNREADABLE: "error", Status.ACCEPTED: "skipped"}
-"""Unknown is an error, because hosts show what is skipped as a pass."""
+"""Unknown is an error, because hosts show a skipped test as a pass."""
 TEXT_BYTES = 5_000_000
-"""For all explanations. GitLab reads files below 30 MB, and escaping makes a text up to five times as long."""
+"""The limit for all explanations together. GitLab reads up to 30 MB, and escaping can grow text fivefold."""
 
 
 def render(outcome: Outcome) -> str:

@@ -11,7 +11,7 @@ from tracekit.report.finding import Style
 from tracekit.report.terminal import LABEL, causes_first, render
 
 FEW_RUNS = 3
-"""Among more runs than these, one that holds gets a single line."""
+"""With more runs than this, a run that holds gets a single line."""
 SUMMARY_CASES = 30
 
 COMMAND = re.compile(r"^(?:[^\S\n]|\x1b\[\d+m)*::(?=[a-z])|##(?:vso|teamcity)?\[", re.MULTILINE | re.IGNORECASE)
@@ -23,7 +23,7 @@ def defuse(text: str) -> str:
 
 
 def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width: int) -> str:
-    """One of so many runs. Known violations are only named, so that a new one is what gets explained."""
+    """Describes one of `among` runs. Known violations are only named, so that new ones stand out."""
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
         return _labelled(run.status, run.name, style)
     known = run.status is Status.ACCEPTED and not verbose

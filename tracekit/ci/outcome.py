@@ -1,4 +1,4 @@
-"""What one command found in all its runs, and the same as a flat list of cases, which every host's format reads."""
+"""What one command found in all its runs, also as the flat list of cases that every host's format is made from."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from tracekit.results import CheckResult, Result, Verdict
 
 
 class Status(StrEnum):
-    """Of a case or a run; worst first. ACCEPTED and GONE are violations in the baseline."""
+    """The status of a case or a run, worst first. ACCEPTED and GONE are violations in the baseline."""
 
     UNREADABLE = "unreadable"
     VIOLATED = "violated"
@@ -34,12 +34,12 @@ class Status(StrEnum):
 
     @property
     def exit_code(self) -> int:
-        """Not 0 if it fails the command."""
+        """Nonzero if this status fails the command."""
         return {Status.UNREADABLE: 2, Status.VIOLATED: 1, Status.UNKNOWN: 3}.get(self, 0)
 
 
 def worst(statuses: Iterable[str]) -> Status:
-    """Of nothing it is UNKNOWN: to have checked nothing is no pass."""
+    """The worst status. With none it is UNKNOWN, because checking nothing is not a pass."""
     return min(map(Status, statuses), key=list(Status).index, default=Status.UNKNOWN)
 
 
@@ -54,7 +54,7 @@ class Place(NamedTuple):
 
     @property
     def path(self) -> str:
-        """The file as hosts name it: from the root of the checkout, wherever the job's step runs."""
+        """The path relative to the root of the checkout, as hosts expect it, wherever the step runs."""
         return relative(self.file or ".", os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".")
 
 
@@ -86,13 +86,13 @@ class Case:
 
 @immutable_value
 class CheckedRun:
-    """A run's result, and what the baseline says about its checks, by their names.
+    """A run's result, and what the baseline says about its checks, by name.
 
     Attributes
     ----------
     accepted: known violations, with the user's reason.
-    exceeded: violations that go beyond what is known, with what is known.
-    gone: checks with known violations that hold now.
+    exceeded: checks with more violations than the baseline allows, with what it allows.
+    gone: checks that hold although the baseline lists violations for them.
     """
 
     result: Result
@@ -119,12 +119,12 @@ class CheckedRun:
 
     @property
     def status(self) -> Status:
-        """The verdict, unless all that is wrong is accepted."""
+        """The verdict, or ACCEPTED if every violation is known."""
         fails = any(check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for check in self.remaining.required)
         return Status.ACCEPTED if self.accepted and not fails else Status(self.remaining.verdict)
 
     def cases(self) -> list[Case]:
-        """At least one."""
+        """The run's cases. There is always at least one."""
         remaining = {check.check: check for check in self.remaining.required}
         checks = [remaining.get(c.check, c) for c in self.result.required if c.verdict is not Verdict.NOT_APPLICABLE]
         nothing = CheckResult(
@@ -172,7 +172,7 @@ class CheckedRun:
 
 @immutable_value
 class Outcome:
-    """All runs; by path why files could not be checked; how many were no recordings; outputs that failed."""
+    """All runs, the errors by path, the number of skipped files, and the outputs that could not be written."""
 
     runs: Sequence[CheckedRun]
     errors: Mapping[str, TracekitError]
@@ -186,7 +186,7 @@ class Outcome:
 
     @property
     def exit_code(self) -> int:
-        """That of the worst run; 2 if an output could not be written."""
+        """The exit code of the worst run, or 2 if an output could not be written."""
         return 2 if self.unwritten else worst(self.statuses).exit_code
 
     @property
@@ -199,7 +199,7 @@ class Outcome:
 
     @cached_property
     def cases(self) -> list[Case]:
-        """Run by run. Runs in the same file are numbered, because hosts drop cases that have the same name."""
+        """All cases, run by run. Runs from one file are numbered, because hosts drop cases with the same name."""
         cases = [
             Case(clean(path), e.code, Status.UNREADABLE, Place(path), clean(e.summary), clean(str(e), lines=True))
             for path, e in self.errors.items()
@@ -213,7 +213,7 @@ class Outcome:
 
     @property
     def findings(self) -> list[Case]:
-        """The cases that need a word; worst first, so that a host's limit cuts off the least important."""
+        """Cases to report, worst first, so that a host's limit cuts off the least important."""
         return [case for status in Status if status is not Status.HOLDS for case in self.cases if case.status is status]
 
     def to_json(self) -> dict[str, Any]:
@@ -229,7 +229,7 @@ class Outcome:
 
 
 def shorten(text: str, size: int) -> str:
-    """At most `size` bytes of UTF-8. The middle goes, as the end of an explanation says where the rule broke."""
+    """Cuts text to `size` bytes of UTF-8. The middle goes, because an explanation ends with the broken rule."""
     data, gap = text.encode(), " [...] "
     half = (size - len(gap)) // 2
     return text if len(data) <= size else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")

@@ -16,7 +16,16 @@ from click.core import ParameterSource
 
 from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
-from tracekit.cli.text import Seconds, colour_option, read_with_progress, spare_pandas, status, style, width, writable
+from tracekit.cli.text import (
+    Seconds,
+    avoid_pandas_import,
+    colour_option,
+    read_with_progress,
+    status,
+    style,
+    width,
+    writable,
+)
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -170,8 +179,8 @@ def command(
     config = _config(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
     sources = find_files(traces)
-    _protect(sources.paths, config, known, report, [file for _, file in files])
-    spare_pandas()
+    _validate_outputs(sources.paths, config, known, report, [file for _, file in files])
+    avoid_pandas_import()
     inputs = read_runs(sources, config, read_with_progress)
     runs = inputs.runs
     for note in inputs.notes:
@@ -183,8 +192,8 @@ def command(
     checked, pages, among = [], [], len(runs) + len(inputs.errors)
     for trace, paths in runs.items():
         try:
-            result, execution = _judge(trace, paths, config)
-        except TracekitError as error:  # costs no other run's verdict
+            result, execution = _check_run(trace, paths, config)
+        except TracekitError as error:  # the other runs still get their verdicts
             inputs.errors[paths[0]] = error
             _warn(str(error))
             continue
@@ -194,17 +203,17 @@ def command(
         _log(describe_run(checked[-1], among, style, verbose, width()), shown)
     unwritten: list[TracekitError] = []
     if known and update_baseline:
-        with _surviving(unwritten):
+        with _collect_error(unwritten):
             known.write(checked)
             _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
     outcome = Outcome(known.mark_gone(checked) if known else checked, inputs.errors, len(inputs.skipped))
     _print(outcome, shown)
-    for name, file in files:  # after the verdict, which they must not cost
-        with _surviving(unwritten):
+    for name, file in files:  # after the verdict, so that a failure here cannot hide it
+        with _collect_error(unwritten):
             _write(outcome, name, file)
     reported = None
     if report and pages:
-        with _surviving(unwritten), status("writing the report"):
+        with _collect_error(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
 
             write_report(pages, report, size=round(report_size * 1e6), assets=assets)
@@ -216,8 +225,8 @@ def command(
 
 
 @contextmanager
-def _surviving(errors: list[TracekitError]) -> Iterator[None]:
-    """A file that cannot be written costs neither the verdict nor the other files."""
+def _collect_error(errors: list[TracekitError]) -> Iterator[None]:
+    """Reports a file that cannot be written, and carries on with the others."""
     try:
         yield
     except TracekitError as error:
@@ -271,7 +280,7 @@ def _baseline(file: str | None, update: bool) -> Baseline | None:
     return read_baseline(Path(file), create=update)
 
 
-def _protect(
+def _validate_outputs(
     paths: Sequence[str], config: Config, baseline: Baseline | None, report: str | None, files: Sequence[str]
 ) -> None:
     """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
@@ -289,7 +298,7 @@ def _protect(
             raise TracekitError("TK345", "two outputs have the same file", at=option, found=file, help=hint)
 
 
-def _judge(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, Execution]:
+def _check_run(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, Execution]:
     from tracekit.analysis import analyze
     from tracekit.execution import Execution
     from tracekit.kernels.engine import COMPILE_FROM, has_compiled
@@ -311,7 +320,7 @@ def _judge(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, 
 
 
 def _log(text: str, shown: str) -> None:
-    """Text for people. Where standard output shows a host's document, the job's log still has to explain the bug."""
+    """Prints text for people. If standard output carries a CI host's format, the text goes to standard error."""
     from tracekit.ci.log import defuse
 
     if shown not in ("json", "jsonl"):

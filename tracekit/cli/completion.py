@@ -1,4 +1,4 @@
-"""What a shell completes, by click's own mechanism: names that are looked up only then, and files."""
+"""Shell completion through click. Names are looked up only when the user presses Tab."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Completion = Callable[[click.Context, click.Parameter, str], list[CompletionItem
 
 
 def offer(names: Callable[[], Iterable[str]] = list, *, files: bool = False) -> Completion:
-    """Completes names; files where that is wanted and no name fits."""
+    """Completes names. With `files`, it falls back to file names."""
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
         found = [CompletionItem(incomplete, type="file")] if files else []
@@ -28,7 +28,7 @@ def checks() -> Iterable[str]:
 
 
 def formats() -> Iterable[str]:
-    """The names of all formats that are read."""
+    """The names of all formats that can be read."""
     from tracekit import registry
     from tracekit.inputs.reading import NATIVE
 
@@ -36,7 +36,7 @@ def formats() -> Iterable[str]:
 
 
 def exports() -> Iterable[str]:
-    """The names of all formats that are written."""
+    """The names of all formats that can be written."""
     from tracekit import registry
 
     return registry.exports()
@@ -57,7 +57,7 @@ def consistency() -> Iterable[str]:
 
 
 def pages() -> Iterable[str]:
-    """Whatever ``tracekit explain`` knows."""
+    """Every topic that ``tracekit explain`` knows."""
     from tracekit.inputs.samples import tour
     from tracekit.pages import pages
     from tracekit.protocols import protocols

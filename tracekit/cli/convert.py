@@ -100,7 +100,7 @@ def command(
 
 
 def _window(trace: Trace, where: str, around: str | None) -> Rows:
-    """The rows that a diagram is to show."""
+    """The rows to show in a diagram."""
     import numpy as np
 
     from tracekit.cli.show import row_of
@@ -118,7 +118,7 @@ def _window(trace: Trace, where: str, around: str | None) -> Rows:
 
 
 def _export(output: str, target: str | None) -> Export:
-    """What `--to` names; else what the ending of the output's name means."""
+    """The format that `--to` names, or else the one that the output's extension implies."""
     from tracekit.registry import exports
 
     known = exports()

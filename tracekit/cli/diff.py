@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence
     from tracekit.results import WitnessEvent
 
-PROCESSES = 12
+SHOWN_PROCESSES = 12
 
 
 @click.command(
@@ -65,13 +65,13 @@ def _text(divergence: Divergence) -> str:
         return "\n".join(lines)
     lines += wrapped(clean(divergence.explanation), width())
     forks = sorted((fork for fork in divergence.forks if any(fork.following)), key=lambda fork: fork.inherited)
-    for fork in forks[:PROCESSES] if divergence.total else ():
+    for fork in forks[:SHOWN_PROCESSES] if divergence.total else ():
         last = f", the last: {_event(fork.last)}" if fork.last else ""
         lines += ["", f"  {fork.process} did {count(fork.common, 'event')}{last}"]
         lines += [f"    {name}: {_event(event)}" for name, event in zip(divergence.names, fork.following, strict=True)]
         lines += ["    (a message that was sent after the runs had diverged)"] if fork.inherited else []
-    if divergence.total and len(forks) > PROCESSES:
-        lines += ["", f"  and {len(forks) - PROCESSES:,} more"]
+    if divergence.total and len(forks) > SHOWN_PROCESSES:
+        lines += ["", f"  and {len(forks) - SHOWN_PROCESSES:,} more"]
     return "\n".join(clean(line)[: width()] for line in lines)
 
 

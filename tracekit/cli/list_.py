@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 NATIVE = {"name": "parquet", "summary": "the native trace (docs/reference/trace-format.md)", "example": ""}
-"""The format that is no module of `tracekit.formats`."""
+"""The native format has no module in `tracekit.formats`."""
 
 
 @click.command(

@@ -1,4 +1,4 @@
-"""The command line: commands found by looking into this package, each imported only when it is asked for."""
+"""The command line. Each command is a module of this package, and is imported only when it is used."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ import tracekit.cli
 from tracekit.errors import TracekitError, nearest
 from tracekit.version import TOOL
 
-USAGE, INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
+EXIT_USAGE, EXIT_INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
 HELPERS = {"completion", "main", "text"}
 
 
 class Commands(click.Group):
-    """Every other module of a package is a command: the module's name, its function ``command``."""
+    """A group with one command per module of a package. The module's function ``command`` implements it."""
 
     def __init__(self, *args: Any, package: str = tracekit.cli.__name__, **more: Any) -> None:
         super().__init__(*args, **more)
@@ -60,8 +60,10 @@ class Commands(click.Group):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Runs the command. Where the reader of our output went away (`| head`), the exit code is the shell's for that:
-        click's own, 1, would say that a check is violated, and 0 that all hold."""
+        """Runs the command. If the output pipe is closed (``| head``), it exits with 141 as a shell would.
+
+        click's own code, 1, would mean that a check is violated, and 0 that all hold.
+        """
         try:
             return super().invoke(ctx)
         except BrokenPipeError:
@@ -96,31 +98,34 @@ def tracekit_command() -> None:
 def main(arguments: Sequence[str] | None = None) -> None:
     """The entry point: runs a command, and turns every error into a message and an exit code."""
     try:
-        colours = False if os.environ.get("NO_COLOR") else None  # None: where the output is a terminal
+        colours = False if os.environ.get("NO_COLOR") else None  # None: only on a terminal
         code = tracekit_command.main(args=arguments, prog_name="tracekit", standalone_mode=False, color=colours)
         sys.exit(code if isinstance(code, int) else 0)
     except TracekitError as error:
-        _fail(str(error), USAGE)
+        _fail(str(error), EXIT_USAGE)
     except click.ClickException as error:
         error.show()
-        sys.exit(USAGE)
+        sys.exit(EXIT_USAGE)
     except (click.exceptions.Abort, KeyboardInterrupt):
         _fail("interrupted: nothing was decided", 130)
     except MemoryError:
         from tracekit.trace.memory import too_large
 
-        _fail(str(too_large(" ".join(sys.argv[1:]))), USAGE)
+        _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
     except Exception as error:
         if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
             from tracekit.trace.output import unwritable
 
             _drop_output()
-            _fail(str(unwritable("the output", error.filename or "standard output or a temporary file", error)), USAGE)
-        _fail(_internal(error), INTERNAL)
+            _fail(
+                str(unwritable("the output", error.filename or "standard output or a temporary file", error)),
+                EXIT_USAGE,
+            )
+        _fail(_describe_bug(error), EXIT_INTERNAL)
 
 
 def _drop_output() -> None:
-    """What is still buffered would be flushed at exit, and fail again."""
+    """Discards buffered output, which would otherwise be flushed at exit and fail again."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
 
 
@@ -132,8 +137,8 @@ def _fail(text: str, code: int) -> None:
     sys.exit(code)
 
 
-def _internal(error: Exception) -> str:
-    """A bug of ours: where, in one line; the whole traceback goes to a file."""
+def _describe_bug(error: Exception) -> str:
+    """Describes a bug in tracekit in one line, and writes the whole traceback to a file."""
     import tempfile
     import traceback
 

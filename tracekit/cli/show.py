@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from tracekit.execution import Execution
     from tracekit.order.predicates import Detection
 
-PROCESSES = 40
-"""Processes whose state is written out."""
+SHOWN_PROCESSES = 40
+"""The most processes whose state is printed."""
 
 
 @click.command(
@@ -74,18 +74,18 @@ def command(
         _serve(execution, around)
         return 0
     if where is not None:
-        click.echo(_chosen(execution, where))
+        click.echo(_matching_events(execution, where))
         return 0
     if expression is not None:
         with status("looking for a state") as _:
             found = possibly(execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget)
         click.echo(_state(execution, expression, found))
         return 3 if found.answer is None else 0
-    click.echo(_whole(execution, trace) if around is None else _around(execution, around))
+    click.echo(_overview(execution, trace) if around is None else _around(execution, around))
     return 0
 
 
-def _whole(execution: Execution, path: str) -> str:
+def _overview(execution: Execution, path: str) -> str:
     from tracekit.analysis import title
     from tracekit.base.words import clean, count
     from tracekit.report.overview import overview
@@ -127,7 +127,7 @@ def _around(execution: Execution, event: str) -> str:
     )
 
 
-def _chosen(execution: Execution, expression: str) -> str:
+def _matching_events(execution: Execution, expression: str) -> str:
     from tracekit.base.words import clean, count, listed
     from tracekit.order.selection import events_where
     from tracekit.report.listing import listing
@@ -137,7 +137,9 @@ def _chosen(execution: Execution, expression: str) -> str:
     if not len(rows):
         return clean("\n".join(["no event", *unseen]), lines=True)
     names = [trace.processes[code] for code in sorted(set(trace.process[rows].tolist()))]
-    many = [*names[:PROCESSES], f"{len(names) - PROCESSES:,} more"] if len(names) > PROCESSES else names
+    many = (
+        [*names[:SHOWN_PROCESSES], f"{len(names) - SHOWN_PROCESSES:,} more"] if len(names) > SHOWN_PROCESSES else names
+    )
     return f"{listing(execution, rows)}\n\n{count(len(rows), 'event')} of {clean(listed(many))}"
 
 
@@ -164,13 +166,13 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
         widest = max(7, *(len(clean(name)) for name in states)) + 2
         room = max(width() - widest - 16, 24)
         lines += ["", f"  {'process':<{widest}}{'after':<14}state"]
-        for name, state in list(states.items())[:PROCESSES]:
+        for name, state in list(states.items())[:SHOWN_PROCESSES]:
             fields = [*(key for key in wanted if key in state), *(key for key in state if key not in wanted)]
             text = clean(", ".join(f"{key} {state[key]}" for key in fields if key not in ("event", "in_flight")))
             text = text if len(text) <= room else text[: room - 4] + " ..."
             lines.append(f"  {clean(name):<{widest}}{clean(str(state['event'] or 'its start')):<14}{text}".rstrip())
-        if len(states) > PROCESSES:
-            lines.append(f"  {len(states) - PROCESSES:,} more processes are not shown")
+        if len(states) > SHOWN_PROCESSES:
+            lines.append(f"  {len(states) - SHOWN_PROCESSES:,} more processes are not shown")
         channels = [f"{a} to {b}: {n:,}" for (a, b), n in cut.channels().items()]
         total = sum(cut.channels().values())
         shown = ", ".join(channels[:8]) + (", ..." if len(channels) > 8 else "")
@@ -180,7 +182,7 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
 
 
 def row_of(execution: Execution, event: str) -> int:
-    """The row of the event that `--around` names. Raises TracekitError TK310 where there is none."""
+    """The row of the event that `--around` names. Raises TracekitError TK310 if there is none."""
     trace = execution.trace
     row = trace.find(event)
     if row is not None:
@@ -216,5 +218,6 @@ def _serve(execution: Execution, around: str | None) -> None:
         server = ReportServer(Report(result, execution))
     with server, suppress(KeyboardInterrupt):
         click.echo(f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server.")
-        Thread(target=webbrowser.open, args=(server.url + view,), daemon=True).start()  # some return only when closed
+        # may block until the browser closes
+        Thread(target=webbrowser.open, args=(server.url + view,), daemon=True).start()
         server.serve_forever()

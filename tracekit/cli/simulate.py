@@ -135,7 +135,7 @@ def _command(protocol: Protocol) -> click.Command:
 
 
 def _page(protocol: Protocol) -> str:
-    """What the protocol takes and promises, below its options."""
+    """The help text below the options: what the protocol accepts and guarantees."""
     blocks = []
     for title, entries in (
         ("Faults that it tolerates", protocol.faults),
@@ -159,7 +159,7 @@ def _page(protocol: Protocol) -> str:
 
 
 def _schedules(protocol: Protocol) -> str:
-    """How a schedule of faults is written."""
+    """The help text on how to write a schedule of faults."""
     takes: dict[str, list[str]] = {}
     for name, needs in protocol.schedule_keys.items():
         takes.setdefault(" and ".join(needs), []).append(name)
@@ -189,10 +189,10 @@ def _run(protocol: Protocol, faults: str | None, runs: int | None, output: str, 
     settings = {name.removeprefix("setting_"): values.pop(name) for name in list(values) if name.startswith("setting_")}
     chosen = {name: value for name, value in settings.items() if value is not None}
     simulation = Simulation(faults=wanted, settings=chosen, **values)
-    return _once(protocol, simulation, output) if runs is None else _many(protocol, simulation, runs, output)
+    return _run_once(protocol, simulation, output) if runs is None else _run_seeds(protocol, simulation, runs, output)
 
 
-def _once(protocol: Protocol, simulation: Simulation, output: str) -> int:
+def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
     from tracekit.trace.parquet import write_parquet
 
     with progress(f"simulating {protocol.name}") as advance:
@@ -203,8 +203,8 @@ def _once(protocol: Protocol, simulation: Simulation, output: str) -> int:
     return 0
 
 
-def _many(protocol: Protocol, simulation: Simulation, runs: int, output: str) -> int:
-    """Runs with one seed after the other, until one does not hold; writes that one, else the last."""
+def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: str) -> int:
+    """Tries one seed after another until a run does not hold. Writes that run, or else the last one."""
     from dataclasses import replace
 
     from tracekit.analysis import analyze

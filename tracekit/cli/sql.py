@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from duckdb import DuckDBPyRelation
 
 SHOWN, BATCH = 100, 10_000
-"""Rows in a table; rows that are written at a time."""
+"""The most rows shown in a table, and the number of rows written at a time."""
 AS_TEXT = "columns(*)::varchar"
 NUMBER = re.compile(r"U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|DOUBLE|FLOAT|DECIMAL.*")
 
@@ -60,10 +60,10 @@ def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
     from tracekit.api import KEYWORDS, Settings
-    from tracekit.queries import answering
+    from tracekit.queries import run_query
 
     try:
-        with answering(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
+        with run_query(read_one(traces, settings.pop("format")), query, cast(Settings, settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 sys.stdout.write(clean(text, lines=True) if sys.stdout.isatty() else text)
             sys.stdout.flush()
@@ -91,7 +91,7 @@ def _csv(answer: DuckDBPyRelation) -> Iterator[str]:
 
 
 def _csv_lines(rows: Iterable[Iterable[str]]) -> str:
-    # Told to end lines with a line feed, older Pythons leave a carriage return in a value without quotes.
+    # With a line feed as the terminator, older Pythons do not quote a value that contains a carriage return.
     writer = csv.writer(SimpleNamespace(write=lambda line: line.removesuffix("\r\n") + "\n"))
     return "".join(map(writer.writerow, rows))
 
@@ -101,13 +101,13 @@ def _json(answer: DuckDBPyRelation) -> Iterator[str]:
     objects = answer.set_alias("_row").project("to_json(_row)::varchar").to_arrow_table()[0]
     yield "["
     for start in range(0, len(objects), BATCH):
-        lines = (clean_json(_finite(text)) for text in objects.slice(start, BATCH).to_pylist())
+        lines = (clean_json(_replace_non_finite(text)) for text in objects.slice(start, BATCH).to_pylist())
         yield (",\n " if start else "") + ",\n ".join(lines)
     yield "]\n"
 
 
-def _finite(text: str) -> str:
-    """With null for the numbers that DuckDB writes and JSON does not have."""
+def _replace_non_finite(text: str) -> str:
+    """Replaces NaN and Infinity with null. DuckDB writes them, but JSON does not have them."""
     if "NaN" not in text and "Infinity" not in text:
         return text
     return json.dumps(json.loads(text, parse_constant=lambda name: None), separators=(",", ":"))

@@ -1,4 +1,4 @@
-"""What commands share: colours, progress on a terminal, names with their nearest neighbours."""
+"""What commands share: colours, progress on a terminal, and reading one run."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
 
 COLOURS = {"violated": "red", "unknown": "yellow", "holds": "green"}
-PATIENCE = 1.0
-"""Seconds before progress is shown; what is done sooner needs none."""
+PROGRESS_DELAY_S = 1.0
+"""Seconds before progress is shown."""
 
 
 def style(text: str, role: str) -> str:
-    """Colours by role; click takes them out again where the output is no terminal."""
+    """Colours text by its role. click removes the colours if the output is not a terminal."""
     if role in COLOURS:
         return click.style(text, fg=COLOURS[role], bold=True)
     if role == "dim":
@@ -48,7 +48,7 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]  # older releases of c
 
 
 def width() -> int:
-    """Columns of the terminal, within reason; 100 where the output is none."""
+    """The width of the terminal, within reason, or 100 if the output is not one."""
     return min(max(shutil.get_terminal_size((100, 0)).columns, 60), 200)
 
 
@@ -68,7 +68,7 @@ colour_option = click.option(
 
 @contextmanager
 def progress(what: str) -> Iterator[Callable[[int, int], None]]:
-    """A bar on stderr for work that takes more than a second, if that is a terminal; gives ``advance(done, total)``."""
+    """Shows a bar on stderr, if that is a terminal, once work has taken a second. Yields ``advance(done, total)``."""
     if not sys.stderr.isatty():
         yield lambda done, total: None
         return
@@ -77,7 +77,7 @@ def progress(what: str) -> Iterator[Callable[[int, int], None]]:
 
     def advance(done: int, total: int) -> None:
         nonlocal bar
-        if bar is None and time.monotonic() - started < PATIENCE:
+        if bar is None and time.monotonic() - started < PROGRESS_DELAY_S:
             return
         if bar is None:
             from rich.console import Console
@@ -97,7 +97,7 @@ def progress(what: str) -> Iterator[Callable[[int, int], None]]:
 
 @contextmanager
 def status(what: str) -> Iterator[Callable[[str], None]]:
-    """One changing line on stderr, if that is a terminal; gives ``say(text)``."""
+    """Shows one changing line on stderr, if that is a terminal. Yields ``say(text)``."""
     if not sys.stderr.isatty():
         yield lambda text: None
         return
@@ -108,11 +108,11 @@ def status(what: str) -> Iterator[Callable[[str], None]]:
 
 
 def writable(path: str, option: str) -> None:
-    """Refuses a file that cannot be written before the work is done whose result it is to hold.
+    """Refuses an output file early, before the work whose result it would hold.
 
     Raises
     ------
-    TracekitError: TK109 where its folder is not there or may not be written to.
+    TracekitError: TK109 if its folder is missing or not writable.
     """
     folder = Path(path).absolute().parent
     if not folder.is_dir() or not os.access(folder, os.W_OK):
@@ -126,16 +126,18 @@ def writable(path: str, option: str) -> None:
 
 
 class _NoPandas:
-    """Finds that pandas is not there."""
+    """An import hook that reports pandas as missing."""
 
     def find_spec(self, name: str, path: object, target: object = None) -> None:
         if name == "pandas":
             raise ModuleNotFoundError(name)
 
 
-def spare_pandas() -> None:
-    """Arrow loads pandas with the first array that it makes, to know its types: that takes as long as a small analysis.
-    No array here is of them. Whoever imports pandas later gets it."""
+def avoid_pandas_import() -> None:
+    """Stops Arrow from importing pandas when it builds its first array, which takes as long as a small analysis.
+
+    No array here has a pandas type. pandas can still be imported later.
+    """
     import pyarrow as pa
 
     refuses = _NoPandas()
@@ -163,7 +165,7 @@ def read_one(sources: Sequence[str], format_names: Sequence[str] = ()) -> Trace:
     def note(line: str) -> None:
         click.echo(clean(line), err=True)
 
-    spare_pandas()
+    avoid_pandas_import()
     settings = Settings(from_=tuple(format_names))
     try:
         return read_run(sources, settings, note, read_with_progress)

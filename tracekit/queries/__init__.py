@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 NAMES = (*VIEWS, "violations")
 CATALOGUE = {"show", "information_schema", "duckdb_views", "duckdb_columns"}
-"""Words of queries that ask which views there are."""
+"""Words that show that a query asks which views exist."""
 
 
 def sql(source: Result | Source, query: str, **settings: Unpack[Settings]) -> pd.DataFrame:
@@ -37,12 +37,12 @@ def sql(source: Result | Source, query: str, **settings: Unpack[Settings]) -> pd
     ------
     TracekitError: as `analyze`; TK324 for a mistake in the query; TK310 for an event that the run does not have.
     """
-    with answering(source, query, settings) as answer:
+    with run_query(source, query, settings) as answer:
         return answer.df()
 
 
 @contextmanager
-def answering(source: Result | Source, query: str, settings: Settings) -> Iterator[duckdb.DuckDBPyRelation]:
+def run_query(source: Result | Source, query: str, settings: Settings) -> Iterator[duckdb.DuckDBPyRelation]:
     """The answer, to be fetched within the block. Only views that the query names are built. Raises as `sql`."""
     if isinstance(source, Result):
         execution = result_of(source, settings).require_execution()
@@ -65,10 +65,10 @@ def answering(source: Result | Source, query: str, settings: Settings) -> Iterat
             answer: duckdb.DuckDBPyRelation | None = database.sql(query)
             yield database.sql("select true as done") if answer is None else answer
         except duckdb.Error as error:
-            raise order.error or _mistake(error, query, execution) from None
+            raise order.error or _query_error(error, query, execution) from None
 
 
-def _mistake(error: Exception, query: str, execution: Execution) -> TracekitError:
+def _query_error(error: Exception, query: str, execution: Execution) -> TracekitError:
     step = f"the views are {', '.join(NAMES)}; `describe events` lists columns"
     for name in execution.trace.columns:
         if "." in name and re.search(rf'(?<![\w"\']){re.escape(name)}\b', query):

@@ -1,4 +1,4 @@
-"""Happens-before as functions of SQL, over whole batches of pairs. O(log n) a pair."""
+"""Happens-before as SQL functions, evaluated on whole batches of pairs. O(log n) per pair."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ NAME = r"(?s)^(?P<process>.*):(?P<seq>\d{1,18})$"
 
 
 class Order:
-    """The functions take names of events, or rows with a column `event`. They answer NULL where nobody knows.
+    """The functions take names of events, or rows with a column `event`. They return NULL if the order is unknown.
 
     Attributes
     ----------
-    error: what one of them raised; DuckDB passes on only its text.
+    error: the exception that one of them raised. DuckDB passes on only its text.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -61,7 +61,7 @@ class Order:
 
     @cached_property
     def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:
-        """Processes; distinct values of seq; a sorted code for each pair of them that occurs, and its row."""
+        """The process names, the distinct values of seq, a sorted code for each (process, seq), and each code's row."""
         trace = self.execution.trace
         places, rank = factorize(trace.seq)
         codes = trace.process.astype(np.int64) * len(places) + rank
@@ -69,7 +69,7 @@ class Order:
         return pa.array(trace.processes, pa.string()), places, codes[rows], rows
 
     def _rows(self, argument: pa.ChunkedArray) -> Int64:
-        """-1 for NULL, and for a name that several events have."""
+        """The row of each named event. It is -1 for NULL, and for a name that several events share."""
         names = self._names(argument.combine_chunks()).dictionary_encode()
         processes, places, codes, rows = self._index
         parts = pc.extract_regex(names.dictionary, NAME)

@@ -105,7 +105,7 @@ def violations(result: Result) -> pa.Table:
 
 
 VIEWS = {view.__name__: view for view in (events, messages, operations, transactions)}
-"""Those that need no check."""
+"""The views that need no check to be run."""
 
 
 def _take(values: pa.Array, rows: Int64) -> pa.Array:
@@ -125,6 +125,6 @@ def _names(trace: Trace, rows: Int64) -> pa.Array:
 
 
 def _times(trace: Trace, rows: Int64) -> pa.Array:
-    """By the simulator's clock if there is one, else by each process's own."""
+    """The times of events: the simulator's if there are any, or else those of each process's clock."""
     clock = trace.get("true_time_ns") or trace.get("time_ns")
     return pa.nulls(len(rows), pa.int64()) if clock is None else _take(clock.to_arrow(), rows).cast(pa.int64())

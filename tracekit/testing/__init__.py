@@ -1,8 +1,8 @@
 """tracekit in your tests: assertions, and a recording of concurrent calls. See docs/pytest.md.
 
-- ``recording.py`` is what a test holds; its ``proxy.py`` stands before a client and writes calls to a ``journal.py``;
-- ``conventions.py`` reads those calls as operations of a model;
-- ``stateful.py`` lets Hypothesis choose calls and their interleaving;
+- ``recording.py`` is what a test holds. ``proxy.py`` wraps a client and writes its calls to a ``journal.py``.
+- ``conventions.py`` interprets those calls as operations of a model.
+- ``stateful.py`` lets Hypothesis choose calls and their interleaving.
 - ``hooks.py`` is the part of the pytest plugin that is loaded when a test uses it.
 """
 

@@ -40,12 +40,12 @@ VALUES = {
 COUNTING = ("inc", "increment", "dec", "decrement")
 KEYS = ("key", "k", "name")
 NO_KEYS = ("value", "item", "default", "index", "n", "count")
-"""Names of parameters that speak for a key, and against one."""
+"""Parameter names that suggest a key, and names that rule one out."""
 BY_HAND = "record it with recorder.operation(f, key, value)"
 
 
 def history_of(calls: Sequence[Call], model: str | None) -> Trace:
-    """The calls as a trace. model: its name, if it is known. O(n log n).
+    """Turns the calls into a trace. model: the model's name, if it is known. O(n log n).
 
     Raises
     ------
@@ -112,7 +112,7 @@ def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[An
 
 
 def _meaning(call: Call, f: str) -> tuple[str, Outcome, Any]:
-    """f, outcome and answer as the built-in models have them."""
+    """The operation's name, outcome and result, as the built-in models expect them."""
     raised = set(call.raised)
     if "KeyError" in raised and f in ("read", "get", "delete"):
         return "read", "ok", None

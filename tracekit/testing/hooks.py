@@ -55,7 +55,7 @@ class RecordedTest:
         return self.recording.succeeded and not self.recording.checked and not self.recording.logs
 
     def _explain(self, error: Exception) -> None:
-        """A violation may be why the test failed."""
+        """Adds any violation to a failed test's error, because it may be the cause."""
         try:
             if self._ready:
                 self.recording.check()
@@ -94,7 +94,7 @@ def _failures(error: BaseException) -> Iterator[CheckFailed]:
 
 
 def _folder(config: pytest.Config) -> Path:
-    """That of the JUnit file, which CI keeps; else pytest's cache."""
+    """The folder for reports: that of the JUnit file, which CI keeps, or else pytest's cache."""
     if junit := config.getoption("xmlpath", None):
         folder = (config.invocation_params.dir / Path(os.path.expandvars(junit)).expanduser()).parent
         folder.mkdir(parents=True, exist_ok=True)

@@ -1,7 +1,7 @@
 """The calls of all threads, tasks and processes of a test, in one file whose order is real time.
 
-A line is appended before each call and after it. POSIX appends atomically, so a call whose last line stands before
-another one's first had returned before that began. No clocks are compared, and no lock can be held at a fork.
+A line is appended before each call and another after it. POSIX appends are atomic, so if one call's last line precedes
+another's first, it returned before the other began. No clocks are compared, and no lock can be held across a fork.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ from tracekit.record.clients import Rejected, describe_error
 
 Place = tuple[str | None, int | None]
 UNNAMED = re.compile(r"(Thread|Task|Dummy|ThreadPoolExecutor|asyncio)[-_]\d")
-"""Names that Python gives. Their numbers depend on the tests that ran before."""
+"""Python's default names. Their numbers depend on which tests ran before."""
 _CALLERS: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
-"""Ids of threads and tasks. Python's own are used again when one ends."""
+"""Our own ids for threads and tasks. Python reuses an id when its thread or task ends."""
 
 
 @dataclass
@@ -64,7 +64,7 @@ class Call:
 
 @dataclass(frozen=True)
 class Journal:
-    """The file, which must exist, and the process of the test. It holds nothing open, so it can be pickled."""
+    """The journal file, which must exist, and the test's process id. It keeps nothing open, so it can be pickled."""
 
     path: Path
     pid: int
@@ -89,7 +89,7 @@ class Journal:
         self._append(entry, "answer", answer)
 
     def calls(self) -> list[Call]:
-        """All calls so far, by their beginning. O(n). Raises TracekitError TK323 if the file is damaged."""
+        """All calls so far, in the order they began. O(n). Raises TracekitError TK323 if the file is damaged."""
         calls: dict[str, Call] = {}
         clients: dict[str, str] = {}
         used: Counter[str] = Counter()
@@ -149,7 +149,7 @@ class Journal:
 
 
 def place_of(site: FrameType) -> Place:
-    """File and line of a call, unless a thread or a pool of Python's made it."""
+    """The file and line of a call, unless one of Python's own threads or pools made it."""
     module = site.f_globals.get("__name__", "")
     if module.partition(".")[0] in ("threading", "concurrent", "multiprocessing", "asyncio"):
         return None, None

@@ -1,4 +1,4 @@
-"""Proxy: stands before any object and writes the calls of its methods to a journal."""
+"""A proxy that wraps any object and writes the calls of its methods to a journal."""
 
 from __future__ import annotations
 
@@ -145,7 +145,7 @@ class Method:
 
 
 def _arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
-    """Those that were given, in the order of the signature: by name, or by number where they have none."""
+    """The given arguments in the order of the signature, keyed by name, or by position if they have none."""
     try:
         parameters = list(inspect.signature(function).parameters.values())
     except (TypeError, ValueError):  # written in C

@@ -30,7 +30,7 @@ __tracebackhide__ = True
 
 T = TypeVar("T")
 VARIABLE = "TRACEKIT_RECORDING"
-"""In the environment: the folder of the test's recording."""
+"""The environment variable that holds the folder of the test's recording."""
 JOURNAL = "calls"
 
 
@@ -91,12 +91,12 @@ class Recording:
         self._checked_bytes = -1
 
     def wrap(self, client: T, name: str | None = None, /, **methods: str | None) -> T:
-        """An object like `client` whose public methods are recorded as operations; docs/pytest.md says how.
+        """Returns a proxy for `client` that records its public methods as operations. docs/pytest.md says how.
 
-        All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method that it has not.
+        All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method that `client` lacks.
 
-        name: of this client. Default: each thread, task and process that calls it is a client.
-        methods: the model's name of a method, ``fetch="read"``; None for one that is no operation.
+        name: the client's name. By default, each thread, task and process that calls it is a client.
+        methods: the model's name for a method, as in ``fetch="read"``, or None if the method is not an operation.
         """
         for method in methods:
             if not hasattr(client, method):
@@ -108,7 +108,7 @@ class Recording:
 
     @contextmanager
     def operation(self, f: str, key: Any = None, value: Any = None) -> Iterator[Pending]:
-        """Records a block as one operation. If it raises, nobody knows whether it took effect, unless `Rejected`."""
+        """Records a block as one operation. If it raises anything but `Rejected`, its outcome is unknown."""
         pending, place = Pending(), place_of(sys._getframe(2))
         op = self._journal.invoke(None, f, {"key": key, "value": value}, place, literal=True)
         try:
@@ -126,7 +126,7 @@ class Recording:
 
     @property
     def logs(self) -> list[Path]:
-        """The logs of processes, which stand beside the calls."""
+        """The logs that processes wrote, apart from the journal of calls."""
         return sorted(self.folder.glob("*.jsonl"))
 
     @property

@@ -67,7 +67,7 @@ class Workload(RuleBasedStateMachine):
                 finished = True
         finally:
             self._runner.close()
-            # An example without an answer is no failure: Hypothesis begins with these.
+            # An example in which no call returns is not a failure: Hypothesis starts with those.
             self.recorder.close(check=finished and bool(self.recorder.logs or self.recorder.succeeded))
 
     def _finish(self) -> None:

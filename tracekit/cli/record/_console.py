@@ -20,15 +20,15 @@ if TYPE_CHECKING:
     from tracekit.record.history import History
 
 LOG_EVERY = 5.0
-"""Seconds between two lines of progress, if stderr is no terminal."""
+"""Seconds between progress lines, if stderr is not a terminal."""
 
 
 def narrator() -> Callable[[str], None]:
-    """Gives ``say(text)``, which writes a line to stderr, with the seconds since now."""
+    """Returns ``say(text)``, which writes a line to stderr with the elapsed seconds."""
     started = time.monotonic()
 
     def say(text: str) -> None:
-        with suppress(OSError):  # a closed terminal must not cost the recording
+        with suppress(OSError):  # the recording must survive a closed terminal
             sys.stderr.write(f"{time.monotonic() - started:6.1f} s  {clean(text)}\n")
 
     return say
@@ -41,7 +41,7 @@ def tally(history: History) -> str:
 
 
 @contextmanager
-def showing_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
+def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
     """Shows outcomes and current rates while the block runs: in one changing line, or line by line in a log."""
     stop = threading.Event()
 
@@ -65,9 +65,9 @@ def showing_rates(history: History, say: Callable[[str], None]) -> Iterator[None
 
 @contextmanager
 def interruptible() -> Iterator[Callable[[], None]]:
-    """Treats SIGTERM and SIGHUP as Ctrl-C. Only the first signal counts, so that no second one cuts the cleanup short.
+    """Treats SIGTERM and SIGHUP as Ctrl-C. Only the first signal counts, so that a second cannot cut the cleanup short.
 
-    Gives ``shield()``, after which none counts.
+    Yields ``shield()``. After that is called, all signals are ignored.
     """
     shielded = threading.Event()
 

@@ -14,7 +14,7 @@ from tracekit.record.databases.workloads import WORKLOADS
 
 
 def command_for(dialect: str, summary: str) -> click.Command:
-    """dialect: of the database that is made if no URL is given; empty: a URL is required."""
+    """Builds the command. dialect: the database to create if no URL is given. If it is empty, a URL is required."""
     where = "Default: a temporary one." if dialect else "DIALECT+DRIVER://USER@HOST/NAME, as SQLAlchemy writes it."
     levels = LEVELS[:1] if dialect == "sqlite" else LEVELS
     crashes = option("--faults", click.Choice(["kill"]), None, "Crash and restart the temporary server.")

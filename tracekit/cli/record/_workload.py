@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base.words import clean
-from tracekit.cli.record._console import interruptible, narrator, run_analyze, showing_rates, tally
-from tracekit.cli.text import Seconds, spare_pandas, writable
+from tracekit.cli.record._console import interruptible, narrator, run_analyze, show_rates, tally
+from tracekit.cli.text import Seconds, avoid_pandas_import, writable
 from tracekit.errors import TracekitError
 from tracekit.record.clients import without_passwords
 from tracekit.record.nemesis import FAULTS
@@ -91,13 +91,13 @@ def record_and_save(
     if not output.endswith(".parquet"):
         raise refuse(f"-o {output}", "histories are written as Parquet", "use NAME.parquet, then tracekit convert")
     writable(output, "-o")
-    spare_pandas()
+    avoid_pandas_import()
     command = shlex.join(["tracekit", *map(without_passwords, sys.argv[1:])])
     history = History(replace(run, model=load.workload.model, command=command))
     say = narrator()
     with interruptible() as shield:
         try:
-            with showing_rates(history, say):
+            with show_rates(history, say):
                 record(history, say)
         except KeyboardInterrupt:
             if not history.outcomes:

@@ -9,7 +9,7 @@ from pathlib import Path
 import click
 
 from tracekit.cli.record._console import interruptible, narrator, run_analyze
-from tracekit.cli.text import spare_pandas, style, writable
+from tracekit.cli.text import avoid_pandas_import, style, writable
 from tracekit.record import demos
 
 
@@ -37,7 +37,7 @@ def command(name: str, output: str | None) -> int:
     if not folder.is_dir():
         writable(str(folder), "-o")
         folder.mkdir()
-    spare_pandas()
+    avoid_pandas_import()
     with interruptible():
         analyses: list[demos.Analysis] = importlib.import_module(f"{demos.__name__}.{name}").run(folder, narrator())
     surprises = []

@@ -61,7 +61,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
 
 
 def _listen(receiver: Receiver, seconds: float) -> None:
-    """Until the time is up or a signal arrives. SIGINT is set too: background jobs start with it ignored."""
+    """Listens until the time is up or a signal arrives. It handles SIGINT too, which background jobs ignore."""
     before = {number: signal.signal(number, signal.default_int_handler) for number in (signal.SIGINT, signal.SIGTERM)}
     end = time.monotonic() + seconds
     with suppress(KeyboardInterrupt):
