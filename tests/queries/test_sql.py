@@ -16,13 +16,13 @@ from click.testing import CliRunner
 
 import tracekit
 from tracekit.cli.main import tracekit_command
-from tracekit.queries import answering
+from tracekit.queries import run_query
 
 PAGE = (Path(__file__).parents[2] / "docs/sql.md").read_text()
 
 
 def rows(source: Any, query: str) -> list[tuple[Any, ...]]:
-    with answering(source, query, {}) as answer:
+    with run_query(source, query, {}) as answer:
         return answer.fetchall()
 
 
