@@ -6,6 +6,7 @@ from __future__ import annotations
 import gc
 import os
 from collections.abc import Generator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -28,6 +29,12 @@ if not SEARCHING:
     # Hypothesis also draws constants from the modules imported so far, which depend on the tests that ran before.
     # It has no setting against that; pyproject.toml pins its version, which decides the examples too.
     providers.is_local_module_file = lambda path: False
+
+
+@pytest.fixture
+def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Runs a test in an empty folder."""
+    monkeypatch.chdir(tmp_path)
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

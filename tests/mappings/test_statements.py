@@ -11,16 +11,13 @@ from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from tests.formats.fuzz import damaged, mistyped, survives
-from tests.mappings.drafts.test_first_attempt import (
-    drafted,
-    in_own_folder,  # noqa: F401
-    iso,
-    row,
-    run,
-)
+from tests.mappings.drafts.logs import drafted, iso, row, run
 from tracekit.mappings.mapped import read_mapped
 from tracekit.registry import Format
 from tracekit.trace.schema import Kind
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
 
 MAPPING = 'operation = { transaction = "@file", f = "f", key = "n", answer = "n", outcome = "outcome", end = "n" }'
 

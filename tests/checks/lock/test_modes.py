@@ -7,14 +7,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.lock.events import Row, check, event, in_order
-from tests.mappings.drafts.test_first_attempt import (
-    drafted,
-    in_own_folder,  # noqa: F401
-    iso,
-    run,
-)
+from tests.mappings.drafts.logs import drafted, iso, run
 from tests.oracle.lock import writer_not_alone
 from tests.strategies import examples
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
 
 MODES = {"s": {"mode": "shared"}, "x": {"mode": "exclusive"}, "i": {"mode": "IX"}, "": {}}
 

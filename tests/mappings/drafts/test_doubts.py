@@ -7,14 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.mappings.drafts.test_first_attempt import (
-    calls,
-    drafted,
-    in_own_folder,  # noqa: F401
-    iso,
-    row,
-    run,
-)
+from tests.mappings.drafts.logs import calls, drafted, iso, row, run
+
+pytestmark = pytest.mark.usefixtures("in_own_folder")
+
 
 CORRECT, STALE = list(calls(stale=False)), list(calls(stale=True))
 ANONYMOUS = [row(op=c.f, key=c.key, value=c.value, ts=iso(c.end)) for c in CORRECT]

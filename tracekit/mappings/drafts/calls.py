@@ -23,6 +23,7 @@ from tracekit.mappings.drafts.guesses import (
     outcome_of,
     rank,
     split_words,
+    word_list,
     words,
 )
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, assignment
@@ -308,7 +309,7 @@ class _Calls:
             fine = {text: "ok" for text in log.words(error) if MISSING.fullmatch(text) or not text}
             made.append(log.source(error, values=fine, default="info"))
         elif not self.statuses and (level := log.named("level")):
-            errors = [word for word in log.words(level) if word.lower() in ("error", "err", "fatal", "severe", "50")]
+            errors = [word for word in log.words(level) if word.lower() in word_list("error_levels")]
             made += [{"constant": "info", "when": {log.take(level): errors}}] if errors else []
         if status := next(iter(self.statuses), None):
             mixed = self.is_mixed(status)

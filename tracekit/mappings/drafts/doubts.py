@@ -17,7 +17,7 @@ import numpy as np
 
 from tracekit.base.words import clean
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, rank, words
+from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, rank, word_list, words
 from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, LogColumns, as_key, inline
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import MappingFile
@@ -30,7 +30,7 @@ SAMPLE, STATES = 5000, 6
 BOTH = ("unsure", "unread")
 OTHER_END = {"start": "end", "end": "start"}
 CLIENT = re.compile(r"(?i)client|thread|worker|session|conn|proc|\b[cptw]\d")
-MEASURES = {"size", "bytes", "length", "len", "count", "attempt", "attempts", "retries", "ms", "us", "ns", "ttl"}
+MEASURES = word_list("measures")
 OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term")
 """What the rules of a protocol compare events by."""
 

@@ -3,163 +3,49 @@
 from __future__ import annotations
 
 import re
+import tomllib
 from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+_WORDS = tomllib.loads(Path(__file__).with_name("words.toml").read_text("utf-8"))
 
 
-def _lists(text: str) -> Mapping[str, str]:
-    """Lines ``meaning: word word`` as meaning -> words; an indented line continues the one before."""
-    return dict(line.split(": ") for line in re.sub(r"\n +", " ", text.strip()).splitlines())
+def _meanings(table: str) -> Mapping[str, str]:
+    """Inverts a table of ``words.toml``, so that it maps each word to its meaning."""
+    return {word: meaning for meaning, words in _WORDS[table].items() for word in words.split()}
 
 
-def _table(text: str) -> Mapping[str, str]:
-    """The same lines as word -> meaning."""
-    return {word: meaning for meaning, words in _lists(text).items() for word in words.split()}
+def word_list(name: str) -> tuple[str, ...]:
+    """Returns one of the plain lists of ``words.toml``."""
+    return tuple(_WORDS["lists"][name].split())
 
 
-COLUMNS = _lists("""
-client: client clientid clientname userid session sessionid worker thread threadid user connection conn process proc
-    who actor holder owner workerid threadname consumer consumerid vu ip goroutine tid
-process: node nodeid nid host hostname server serverid replica replicaid member instance process proc self who
-    servicename nodename podname instanceid actor gate pod site machine client clientid worker thread threadid pid
-    localmemberid machinename participant me container subject service svc app application component script id peer
-time: msec ts time timestamp attimestamp realtimetimestamp t datetime date at when timens timeus timems att asctime
-start: start acquired lockedat grantedat entered enter began beganat startts starttime startedat started begin begints
-    begintime t0 invoke invoked invokedat callat calledat startns startus startms sentat call issued
-end: end released unlockedat exited exit responded ended endts endtime endedat finish finished finishedat finishtime
-    t1 stop complete returned returnedat completed completedat doneat endns endus endms receivedat return
-duration: duration took elapsed latency dur cost rt responsetime requesttime timetaken rtt
-part: topic partition shard stream
-group: group groupid consumergroup consumergroupid
-offset: offset seq sequence seqno sequencenumber
-key: key k object obj register reg account item lockkey lockname lockid lock resource path uri url row record topic
-    queue
-    document doc sku entity pk var variable
-scope: namespace ns tenant table bucket db database collection keyspace
-new: new newvalue update updated desired to next
-member: element item member jobid jid job taskid task messageid msgid orderid message msg id
-f: f op operation method cmd command call action function verb opcode fn func did
-argument: argument arg args input in new newvalue written payload body value val v data delta amount
-answer: answer result output out returned return ret response read reply got observed res resp value val v body data
-value: value val v argument arg payload result data
-outcome: outcome status result success succeeded ok code statuscode responsecode state response reply
-level: level severity lvl levelname loglevel
-error: error err exception errormessage
-expected: expected expect old oldvalue prev previous from compare
-thread: thread threadname threadid tid goroutine pid
-lock.name: lock lockkey lockname lockid lease resource key mutex path job name
-lock.holder: holder owner client clientid session worker
-lock.lease_ns: ttl lease leaseduration leasettl
-smr.index: index idx logindex slot instance seq
-smr.command: command cmd value val data digest hash checksum payload op entry
-raft.group: group groupid shard shardid region regionid range rangeid tablet
-candidate: candidate candidateid votedfor for to peer from
-op: requestid reqid request req opid operationid callid rpcid transactionid txid txnid traceid correlationid id op seq
-message: messageid msgid rpcid message msg mid id uuid requestid reqid traceid seq number
-to: to dst dest destination target receiver recipient remote peer addr address endpoint url
-from: from frm src source sender origin
-name: name event eventname type msgtype messagetype action what step msg
-vclock: vclock vc vectorclock vector clock clocks
-lamport: lamport lamporttime lamportclock lc logicalclock logicaltime clock
-lock.token: token fencingtoken fence
-job: job jobid jid task taskid workflowid
-replica.update: update updateid change changeid opid id
-commit.vote: vote voted votes
-commit.txn: txn tx txid transaction transactionid txnid xid gid
-raft.role: role state status newstate newrole to
-raft.term: term currentterm epoch curterm newterm raftterm leaderepoch
-raft.vote: votedfor votefor voted vote
-raft.commit: commit commitindex commitidx committed
-raft.last_index: last lastindex lastlogindex lastidx plast
-raft.last_term: lastterm lastlogterm
-""")
+COLUMNS: Mapping[str, str] = _WORDS["columns"]
 """For each role the names of columns that may have it, the likelier first."""
 
-KINDS = _table("""
-invoke: invoke invoked request req call called begin start started starting issue incoming
-ok: ok success succeeded done response resp res reply return returned end finish finished complete completed answer
-fail: fail rejected refused conflict denied
-info: info failed timeout timedout unknown error err indeterminate
-send: send sends sent sending tx out publish published emit
-receive: receive receives received receiving recv recvd recvs rx in deliver delivers delivered consume consumed got
-crash: crash crashed killed
-restart: restart restarted recovered rebooted
-""")
-CALLS = _table("""
-read: read reads get gets fetch load r lookup select smembers getitem hget hit miss find
-write: write writes put puts set sets store save w update upsert wrote stored post insert putitem hset setex
-delete: delete deleted del remove removed evict invalidate
-cas: cas compareandset compareandswap
-append: append
-dec: dec decrement decr decrby
-enqueue: enqueue enq sendmessage enqueued queued offer produce publish published
-dequeue: dequeue deq receivemessage dequeued poll consume consumed
-ack: ack acked deletemessage
-acquire: lock acquire
-release: unlock release
-inc: inc increment incr incrby
-generate: generate generated generateid newid nextid nextval
-transfer: transfer
-add: add sadd
-""")
+KINDS = _meanings("kinds")
+CALLS = _meanings("calls")
 ANSWERED = ("read", "dequeue", "generate")
 """Calls that are made for their answers."""
 REPLY = "reply"
 """The meaning of a message that answers a call without naming it."""
 TIMELESS = {"enqueue", "dequeue", "ack", "nack", "generate"}
 """Calls whose answers are wrong or right however long they took: nothing comes out of a queue twice."""
-ROLES = _table("""
-leader: leader l stateleader lead leads leading primary master active
-follower: follower f statefollower backup secondary standby passive replica slave demoting demoted
-candidate: candidate c statecandidate
-pre-candidate: precandidate stateprecandidate
-""")
-FLAGS = _table("""
-leader: true t yes 1
-follower: false f no 0
-""")
-DECISIONS = _table("""
-commit: commit committed
-abort: abort aborted rollback rolledback
-""")
-UNDECIDED = _table("open: prepared preparing pending started ready")
-RAFT_EVENTS = _table("""
-raft.init: init initstate
-raft.restart: restart restarted
-raft.crash: crash crashed
-raft.become_follower: becomefollower becamefollower
-raft.become_candidate: becomecandidate becamecandidate
-raft.become_leader: becomeleader becameleader
-raft.request_vote: requestvote requestvoterequest voterequest msgvote
-raft.request_vote_response: requestvoteresponse requestvotereply voteresponse votereply responsevote msgvoteresp
-raft.pre_vote: prevote prevoterequest requestprevote msgprevote
-raft.pre_vote_response: prevoteresponse prevotereply msgprevoteresp
-raft.append_entries: appendentries appendentriesrequest heartbeat msgapp msgheartbeat
-raft.append_entries_response: appendentriesresponse appendentriesreply heartbeatresponse msgappresp msgheartbeatresp
-raft.install_snapshot: installsnapshot installsnapshotrequest msgsnap
-""")
-NOBODY = ("0", "-1", "none", "None", "nil", "null", "nobody")
+ROLES = _meanings("roles")
+FLAGS = _meanings("flags")
+DECISIONS = _meanings("decisions")
+UNDECIDED = _meanings("undecided")
+RAFT_EVENTS = _meanings("raft_events")
+NOBODY = word_list("nobody")
 """How logs write that a vote was given to no process."""
-VOTES = _table("""
-yes: yes prepared ready agree accept true commit
-no: no refuse refused reject rejected false abort
-""")
-LOCK_MODES = _table("""
-shared: shared share sh s read reader reading r readlock rlock
-exclusive: exclusive excl ex x write writer writing w writelock wlock
-""")
+VOTES = _meanings("votes")
+LOCK_MODES = _meanings("lock_modes")
 MODE_IN_NAME = r"(?i)(?:read|shared)[_-]?lock[_-]?[a-z]+ed$"
 """The name of a reader's event: ``read_lock_acquired``."""
 LEADERS = {"leader": "lock.keep", "follower": "lock.expire"}
 """Whoever leads holds one lock; who follows has it no more, and takes it from nobody."""
-REPLICAS = _table("""
-replica.deliver: apply applied deliver delivered merge merged integrated local
-replica.state: state snapshot document doc content
-""")
-OUTCOMES = _table("""
-ok: ok success successful successfully succeeded true
-fail: fail conflict rejected refused denied mismatch aborted busy
-info: info failed failure false error err exception timeout timed timedout unknown unavailable deadline
-""")
+REPLICAS = _meanings("replicas")
+OUTCOMES = _meanings("outcomes")
 """A call that "failed" may have timed out after it took effect; only a refusal certainly had none."""
 MISSING = re.compile(r"(?i)404|\W?(?:nil|null|none|empty|miss(?:ing)?|.*not.?found|\w*no.?(?:such.?)?key)\W?")
 """How logs say that a key has no value."""
@@ -187,7 +73,7 @@ def split_words(text: str) -> list[str]:
 
 def outcome_of(text: str) -> str | None:
     """ok, fail or info, if a word or an HTTP status says how a call ended."""
-    if MISSING.fullmatch(text) or text.lower() in ("hit", "found", "done", "completed", "yes", "granted", "acquired"):
+    if MISSING.fullmatch(text) or text.lower() in word_list("succeeded"):
         return "ok"
     if re.fullmatch(r"[2-5]\d\d", text):
         return "ok" if text < "300" and text != "202" else "fail" if "400" <= text < "430" and text != "408" else "info"
@@ -231,12 +117,7 @@ def rank(path: str, role: str) -> int | None:
     return min(inside) + len(names) + depth if inside and ("." not in role or role == "lock.name") else None
 
 
-UNIT_WORDS = _table("""
-ns: ns nanos nanoseconds
-us: us micros microseconds
-ms: ms millis milliseconds
-s: s sec secs seconds
-""")
+UNIT_WORDS = _meanings("unit_words")
 
 TIMES = (
     (r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[+-]\d\d(?::?\d\d)?)?", "iso"),

@@ -19,7 +19,7 @@ import pyarrow.compute as pc
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CLOCK, COLUMNS, split_words
+from tracekit.mappings.drafts.guesses import CLOCK, COLUMNS, split_words, word_list
 from tracekit.mappings.templates import DURATION, QUOTED, WORD, Template, compile_template
 
 MOST_SHAPES, MOST_TEMPLATES, MOST_TOKENS = 5000, 200, 120
@@ -31,18 +31,11 @@ LABELS = {name for names in COLUMNS.values() for name in names.split()}
 """Words that announce a value."""
 STATE = re.compile(r"(?i)term|index|vote|candidate|epoch|offset|partition|key|val")
 """Words that show that numbers in braces are fields, and no vector clock."""
-HEDGES = re.compile(
-    r"not|never|cannot|(?:could|did|does|is|was|do)nt?|can|unable|fail\w*|error|try\w*|tries|retry\w*|attempting"
-    r"|wait\w*|wants?|would|will|should|if|whether|about|already|still|reject\w*|refus\w*|den(?:y|ied|ies|ying)"
-    r"|ignor\w*|skip\w*|busy"
-)
+HEDGES = re.compile("|".join(word_list("hedges")))
 """Words that say that something did not happen, or not now."""
-FILLERS = re.compile(
-    r"a|an|the|its|my|to|from|for|of|on|in|at|by|as|with|and|or|but|is|was|has|been|now|after|before|until|due|via|id"
-    r"|number|name|new|ok|success(?:ful)?|self|myself|itself|me|took|up|back|done|lost|held|sent|got|\w{3,}(?:ed|ing|ly)"
-)
+FILLERS = re.compile("|".join(word_list("fillers")))
 """Words that are nobody's name."""
-LINKS = {*"=:#([{<", "on", "for", "of", "id", "is", "now", "number", "name", "the"}
+LINKS = {*"=:#([{<", *word_list("links")}
 """What may stand between a label and its value."""
 
 

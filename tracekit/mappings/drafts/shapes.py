@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from tracekit.mappings.drafts.guesses import TIMES, outcome_of
+from tracekit.mappings.drafts.guesses import TIMES, outcome_of, word_list
 from tracekit.mappings.rows import PAIRS
 
 PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
@@ -16,7 +16,7 @@ MOST = 0.7
 """Share of the lines that must have a part."""
 SAMPLE, LONGEST, START = 2000, 1000, 200
 """Lines that are looked at, characters of each, and characters in which its next part ends."""
-LEVELS = "trace|debug|info|notice|warn|warning|error|fatal|critical|inf|wrn|err|dbg|log"
+LEVELS = "|".join(word_list("levels"))
 PARTS = (
     *((rf"(?:{expression})(?!\d)", "time", r"\S+") for expression, _ in TIMES),
     *(
