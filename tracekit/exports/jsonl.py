@@ -11,6 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
+from tracekit.history.canonical import json_text
 from tracekit.trace.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.output import write_whole
@@ -74,8 +75,7 @@ def _is_json(column: Column) -> bool:
 def _is_canonical(text: str) -> bool:
     try:
         value = json.loads(text)
-        again = json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
-        return value is not None and again == text
+        return value is not None and json_text(value) == text
     except (ValueError, RecursionError):
         return False
 

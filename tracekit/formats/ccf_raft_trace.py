@@ -137,6 +137,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
+    after_gap = False
     for number, line in numbered_lines(data):
         try:
             raw = orjson.loads(line) if line.startswith(b"{") or b'"current_view"' in line else {}
@@ -144,8 +145,9 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
                 if line.strip():
                     rejects.add(number, NOT_AN_EVENT, line.decode("utf-8", "replace"))
             elif "msg" in raw or "cmd" not in raw:  # the test driver also logs its commands
-                yield _event(raw["msg"], number, BROKEN in rejects.counts)
+                yield _event(raw["msg"], number, after_gap)
         except MALFORMED:
+            after_gap = True
             rejects.add(number, BROKEN, line.decode("utf-8", "replace"))
 
 

@@ -31,7 +31,7 @@ from tracekit.mappings.templates import UNFITTED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
 from tracekit.trace.schema import FIELD, KINDS, Type
-from tracekit.trace.trace import IGNORED, Trace
+from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary import domain_fields
 
 TIMES = ("time_ns", "true_time_ns")
@@ -61,7 +61,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         rejects = Rejects(path.name)
         paths = [column for source in mapping.sources for column in source.paths]
         table = read_table(data, mapping.layout, path, paths, rejects)
-        if not len(table) and set(rejects.counts) == {IGNORED}:
+        if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
             raise TracekitError(
                 "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
                 help="look at its `ignore` and `only`",

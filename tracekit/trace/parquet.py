@@ -21,7 +21,7 @@ from tracekit.trace.memory import installed, too_large
 from tracekit.trace.output import write_whole
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
-from tracekit.trace.trace import SetAside, SetAsides, Trace
+from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import NamedClocks
 
 MAGIC = b"PAR1"
@@ -321,23 +321,3 @@ def to_table(trace: Trace) -> pa.Table:
     }
     arrays.update((name, column.to_arrow()) for name, column in trace.columns.items())
     return pa.table(arrays).replace_schema_metadata(metadata_of(trace))
-
-
-def metadata_of(trace: Trace) -> dict[str, str]:
-    """What a native file says beside its columns."""
-    metadata = {
-        "tracekit.version": str(VERSION),
-        "tracekit.processes": _json(list(trace.processes[: trace.components])),
-        "tracekit.run": trace.run.to_json(),
-        "tracekit.complete": "true" if trace.complete else "false",
-    }
-    if trace.set_aside.count:
-        first = [
-            {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
-        ]
-        metadata["tracekit.set_aside"] = _json({"counts": dict(trace.set_aside.counts), "first": first})
-    return metadata
-
-
-def _json(value: Any) -> str:
-    return json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import hashlib
+import json
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from enum import Enum, auto
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -18,7 +20,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
-from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -29,10 +31,31 @@ NOT_MATCHED = "the expression finds no event here"
 IGNORED = "ignored, as the mapping says"
 TORN = "a torn line: its writer was stopped while writing it"
 NO_CONTEXT = "the line has no traceparent"
-NO_EVENTS = frozenset({NO_CONTEXT, NOT_AN_EVENT, NOT_MATCHED, IGNORED, TORN})
-"""Reasons for lines that are no records: other output in the same log, what the user's expression or mapping leaves
-out, and what a killed writer did not finish (its event had not returned, so nobody can have seen it). They hide no
-event."""
+
+
+class SkipKind(Enum):
+    """What a skipped row means for a verdict. Only an unreadable row can hide an event."""
+
+    UNREADABLE = auto()
+    OTHER_OUTPUT = auto()
+    """The line is not a record, but other output in the same log."""
+    IGNORED = auto()
+    """The user's mapping leaves the line out."""
+    TORN = auto()
+    """The writer was killed in the middle of the line. The call had not returned, so nobody saw its event."""
+
+
+_SKIP_KINDS = {
+    **dict.fromkeys((NOT_AN_EVENT, NOT_MATCHED, NO_CONTEXT), SkipKind.OTHER_OUTPUT),
+    IGNORED: SkipKind.IGNORED,
+    TORN: SkipKind.TORN,
+}
+"""Stored traces identify a reason by its sentence. When you reword one, keep the old sentence in this table."""
+
+
+def skip_kind(reason: str) -> SkipKind:
+    """Classifies the reason of a `SetAside`. Logic uses the kind and never compares the sentence."""
+    return _SKIP_KINDS.get(reason, SkipKind.UNREADABLE)
 
 
 @immutable_value
@@ -78,9 +101,13 @@ class SetAsides:
         """How many rows and fields were set aside."""
         return sum(self.counts.values())
 
+    def count_of(self, kind: SkipKind) -> int:
+        """Returns how many rows and fields of one kind were skipped."""
+        return sum(number for reason, number in self.counts.items() if skip_kind(reason) is kind)
+
     def __str__(self) -> str:
         """``3 rows set aside, 4 lines ignored``; empty where nothing was."""
-        ignored = self.counts.get(IGNORED, 0)
+        ignored = self.count_of(SkipKind.IGNORED)
         parts = ((self.count - ignored, "row", "set aside"), (ignored, "line", "ignored"))
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
@@ -90,8 +117,8 @@ class SetAsides:
         matters: whether a verdict is built from a field. Whole rows always matter, unless their reader says that they
         are no events; so do fields of which only the number is known.
         """
-        total = sum(count for reason, count in self.counts.items() if reason not in NO_EVENTS)
-        kept = [entry for entry in self.first if entry.reason not in NO_EVENTS]
+        total = self.count_of(SkipKind.UNREADABLE)
+        kept = [entry for entry in self.first if skip_kind(entry.reason) is SkipKind.UNREADABLE]
         suspects = [entry for entry in kept if entry.field is None or matters(entry.field)]
         if total <= len(kept) - len(suspects):
             return ""
@@ -311,8 +338,6 @@ class Trace:
         """
         import pandas as pd
 
-        from tracekit.trace.parquet import metadata_of
-
         frame: dict[str, Any] = {
             "process": pd.Categorical.from_codes(self.process, list(self.processes)),
             "seq": self.seq,
@@ -330,6 +355,26 @@ class Trace:
         table = pd.DataFrame(frame)
         table.attrs = metadata_of(self)
         return table
+
+
+def metadata_of(trace: Trace) -> dict[str, str]:
+    """What a native file says beside its columns."""
+    metadata = {
+        "tracekit.version": str(VERSION),
+        "tracekit.processes": _json(list(trace.processes[: trace.components])),
+        "tracekit.run": trace.run.to_json(),
+        "tracekit.complete": "true" if trace.complete else "false",
+    }
+    if trace.set_aside.count:
+        first = [
+            {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
+        ]
+        metadata["tracekit.set_aside"] = _json({"counts": dict(trace.set_aside.counts), "first": first})
+    return metadata
+
+
+def _json(value: Any) -> str:
+    return json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
 def process_order(names: Sequence[str], declared: Sequence[str] = ()) -> tuple[tuple[str, ...], int]:

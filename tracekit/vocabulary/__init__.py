@@ -4,59 +4,20 @@ from __future__ import annotations
 
 import importlib
 import pkgutil
-from collections.abc import Callable, Mapping
-from dataclasses import field
+from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from tracekit.base.immutable import immutable_value
 from tracekit.trace.schema import Field
-
-
-@immutable_value
-class Phase:
-    """A number that all processes count up together, one of which may lead: what colours their lanes in pictures.
-
-    Attributes
-    ----------
-    number: the field that has it: ``raft.term``; word: what it is called: ``term``.
-    role, leader: the field, and its value, by which a process says that it leads.
-    """
-
-    number: str
-    word: str
-    role: str = ""
-    leader: str = ""
-
-
-@immutable_value
-class Vocabulary:
-    """One domain: its fields, its event names with their meaning, and how an event reads in a sentence.
-
-    Attributes
-    ----------
-    domain: the prefix of all its names, without the dot.
-    fields: its columns.
-    events: event name -> meaning.
-    describe: a few words for an event of the domain, from its name and recorded fields: ``leads term 4``.
-    phase: what its processes count up together, if anything.
-    progress: the field that says how far a process has come in a log.
-    """
-
-    domain: str
-    summary: str
-    fields: tuple[Field, ...]
-    events: Mapping[str, str]
-    describe: Callable[[str, Mapping[str, Any]], str] = field(default=lambda name, fields: name)
-    phase: Phase | None = None
-    progress: str = ""
+from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.history import describe_step
 
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:
     """Every domain by its prefix."""
     modules = [importlib.import_module(f"{__name__}.{info.name}") for info in pkgutil.iter_modules(__path__)]
-    found: list[Vocabulary] = [module.VOCABULARY for module in modules]
+    found: list[Vocabulary] = [module.VOCABULARY for module in modules if hasattr(module, "VOCABULARY")]
     return {v.domain: v for v in found}
 
 
@@ -68,6 +29,11 @@ def domain_fields() -> dict[str, Field]:
 
 def describe(fields: Mapping[str, Any], kind: str) -> str:
     """A few words for any event, from its recorded fields; text from the trace comes through unescaped."""
+    return summarize(fields, kind) or kind
+
+
+def summarize(fields: Mapping[str, Any], kind: str) -> str:
+    """Does what `describe` does, but returns an empty string for an internal event about which nothing is known."""
     name = fields.get("name")
     vocabulary = vocabularies().get(str(name).partition(".")[0]) if name else None
     if vocabulary is not None:
@@ -79,7 +45,7 @@ def describe(fields: Mapping[str, Any], kind: str) -> str:
     if kind in ("send", "receive"):
         return _exchange(fields, kind)
     if name is None:
-        return (_by_fields(fields) if kind == "internal" else "") or kind
+        return _by_fields(fields) if kind == "internal" else kind
     return f"{kind} {name}" if kind != "internal" else str(name)
 
 
@@ -101,8 +67,6 @@ def _exchange(fields: Mapping[str, Any], kind: str) -> str:
 
 def _transaction(steps: list[dict[str, Any]], kind: str) -> str:
     """``ok txn: read 1 from x, wrote 2 to y``."""
-    from tracekit.vocabulary.history import describe_step
-
     texts = [
         ["null" if step.get(part) is None else str(step[part]) for part in ("f", "key", "value")] for step in steps
     ]

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field("consensus.instance", Type.INT, "Which decision it is about. Absent: there is one."),

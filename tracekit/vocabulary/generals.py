@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field("generals.battle", Type.TEXT_OR_INT, "Which decision it is about. Absent: there is one."),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field(

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field("lock.name", Type.TEXT, "The lock that the event is about. Absent: there is one lock only."),

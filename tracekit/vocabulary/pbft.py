@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),

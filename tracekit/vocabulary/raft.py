@@ -11,8 +11,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Phase, Vocabulary
+from tracekit.vocabulary.domain import Phase, Vocabulary
 
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
@@ -152,13 +153,13 @@ def _state(fields: Mapping[str, Any]) -> str:
     return (f"is {role}" if role else f"has voted for {vote}" if vote else "is") + f" in term {term}"
 
 
-def _log_change(fields: Mapping[str, Any]) -> str:
+def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
     start, terms = fields["raft.log_from"], fields.get("raft.entry_terms") or []
     if not terms:
         return f"removes entries from {start} on"
     last = start + len(terms) - 1
     spread = f"term {terms[0]}" if len(set(terms)) == 1 else f"terms {terms[0]} to {terms[-1]}"
-    return f"stores entry {start}, {spread}" if len(terms) == 1 else f"stores entries {start} to {last}, {spread}"
+    return f"{verb} entry {start}, {spread}" if len(terms) == 1 else f"{verb} entries {start} to {last}, {spread}"
 
 
 def _configuration(fields: Mapping[str, Any]) -> str:
@@ -178,8 +179,8 @@ def _saved(fields: Mapping[str, Any]) -> str:
     return f"saves {', '.join(saved)}" if saved else ""
 
 
-def _entries(count: object) -> str:
-    return f"{count} {'entry' if count == 1 else 'entries'}"
+def _entries(number: object) -> str:
+    return count(number, "entry") if isinstance(number, int) else f"{number} entries"
 
 
 def _vote_request(fields: Mapping[str, Any]) -> str:
@@ -201,7 +202,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "raft.append_entries_response": lambda f: _sent(
         f, "refusal" if f.get("raft.message_reject") else f"acknowledgement up to {f.get('raft.message_index', '?')}"
     ),
-    "raft.propose": lambda f: "appends" + (_log_change(f).removeprefix("stores") if f.get("raft.log_from") else ""),
+    "raft.propose": lambda f: _log_change(f, "appends") if f.get("raft.log_from") else "appends",
     "raft.commit": lambda f: f"commits up to {f.get('raft.commit', '?')}",
     "raft.apply": lambda f: f"applies entry {f.get('raft.apply_index', '?')}, term {f.get('raft.apply_term', '?')}",
     "raft.become_pre_candidate": lambda f: f"asks whether it could win, in term {f.get('raft.term', '?')}",

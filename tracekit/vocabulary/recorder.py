@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 VOCABULARY = Vocabulary(
     domain="recorder",

@@ -11,7 +11,7 @@ from typing import Any
 
 from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field(

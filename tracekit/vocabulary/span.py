@@ -10,7 +10,7 @@ from typing import Any
 
 from tracekit.base.words import duration
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Vocabulary
+from tracekit.vocabulary.domain import Vocabulary
 
 BEGINS = {"client": "calls", "server": "handles", "producer": "sends", "consumer": "takes"}
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tracekit.trace.schema import Field, Type
-from tracekit.vocabulary import Phase, Vocabulary
+from tracekit.vocabulary.domain import Phase, Vocabulary
 
 PHRASES = {
     "zab.start": "starts",

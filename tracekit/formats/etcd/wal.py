@@ -13,13 +13,14 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.formats.etcd import SEGMENT_START
 from tracekit.formats.text import coded, constant, first_line, read_binary, wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.trace import TORN, SetAside, SetAsides
 
+SEGMENT_START = rb"[\x04-\x08]\0{6}[\0\x81-\x84]\x08\x04\x10"
+"""A segment begins with a record that holds only a checksum."""
 SECTOR = 512
 CASTAGNOLI = 0x82F63B78
 FRAME = re.compile(rb"\0\0\0[\0\x81-\x87]\x08[\x02\x03\x05]\x10")

@@ -39,7 +39,7 @@ from tracekit.formats.times import scale
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
-from tracekit.trace.trace import NO_EVENTS, NOT_AN_EVENT, TORN, Trace
+from tracekit.trace.trace import NOT_AN_EVENT, TORN, SkipKind, Trace
 
 NAME = "etcd-raft-trace"
 EXAMPLE = (
@@ -92,7 +92,8 @@ def read(path: Path) -> list[Trace]:
         events = list(heapq.merge(*logs.values(), key=lambda event: (event.time_ns or 0, event.line)))
         late = {name: {"start": False, "end": True} for name, log in logs.items() if log[0].name != "InitState"}
         builder = TraceBuilder(run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS))
-        rows, undone = _Rows(path.name, whole=not late and NO_EVENTS.issuperset(rejects.counts)), undone_lines(events)
+        unreadable = rejects.result().count_of(SkipKind.UNREADABLE)
+        rows, undone = _Rows(path.name, whole=not late and not unreadable), undone_lines(events)
         for event in events:
             if event.line not in undone:
                 builder.add(rows.row(event))
@@ -173,20 +174,21 @@ class _Rows:
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
     unterminated = data.count(b"\n") + 1
     for number, line in numbered_lines(data):
-        event = _event(line, number)
+        event = _event(line, number, unterminated=number == unterminated)
         if isinstance(event, Event):
             yield event
         elif line.strip():
-            torn = event == NOT_JSON and number == unterminated
-            rejects.add(number, TORN if torn else event, line.decode("utf-8", "replace"))
+            rejects.add(number, event, line.decode("utf-8", "replace"))
 
 
-def _event(line: bytes, number: int) -> Event | str:
+def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | str:
     """The event of a line, or what is wrong with the line."""
     try:
         raw = orjson.loads(line)
     except orjson.JSONDecodeError:
-        return NOT_JSON if b"{" in line[:1] or b'"nid"' in line else NOT_AN_EVENT
+        if not line.startswith(b"{") and b'"nid"' not in line:
+            return NOT_AN_EVENT
+        return TORN if unterminated else NOT_JSON
     if not isinstance(raw, dict) or raw.get("tag") != "trace":
         return NOT_AN_EVENT
     if not isinstance(event := raw.get("event"), dict):

@@ -54,8 +54,9 @@ Records = Batch[list[dict[str, Any]]]
 
 
 def read_records(
-    path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects, block: int = BLOCK
-) -> Iterator[Records]:
+    path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects, block: int = BLOCK,
+    *, may_be_unclosed: bool = False,
+) -> Iterator[Records]:  # fmt: skip
     """The objects in all arrays named `key`, in batches; with "" those in arrays that lie in no object.
 
     document: called with each document when it has ended, and with its line; in the place of the records it has the
@@ -67,15 +68,15 @@ def read_records(
     ------
     TracekitError: TK101 no such file, TK202 broken gzip.
     """
-    return read_batches(path, key, document, rejects, loads, BATCH, block)
+    return read_batches(path, key, document, rejects, loads, BATCH, block, may_be_unclosed=may_be_unclosed)
 
 
 def read_batches(
     path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects,
-    parse: Callable[[bytes], T | None], batch: int, block: int = BLOCK,
+    parse: Callable[[bytes], T | None], batch: int, block: int = BLOCK, *, may_be_unclosed: bool = False,
 ) -> Iterator[Batch[T]]:  # fmt: skip
     """As `read_records`. parse: takes an array of records, of about `batch` bytes; None: it is no JSON."""
-    reader = _Reader(key.encode(), document, rejects)
+    reader = _Reader(key.encode(), document, rejects, may_be_unclosed)
     with closing(open_stream(path)) as stream:
         text, size = read_block(stream, block, path), block
         reader.by_line = _is_by_line(text)
@@ -94,9 +95,11 @@ def read_batches(
 class _Reader:
     """Takes text and keeps what is not done with: the records that are not parsed, and the document around them."""
 
-    def __init__(self, key: bytes, document: Callable[[Any, int], object], rejects: Rejects) -> None:
+    def __init__(
+        self, key: bytes, document: Callable[[Any, int], object], rejects: Rejects, may_be_unclosed: bool
+    ) -> None:
         self.key = np.frombuffer(key, np.uint8)
-        self.document, self.rejects = document, rejects
+        self.document, self.rejects, self.may_be_unclosed = document, rejects, may_be_unclosed
         self.by_line = False
         self.state = np.zeros(6, np.int64)
         self.state[LINE] = self.line = 1
@@ -145,7 +148,10 @@ class _Reader:
             line += before.count(b"\n")
         shown = text.strip()[:SHOWN].decode("utf-8", "replace")
         if torn and shown:
-            self.rejects.add(line, CUT if shown[0] in "{[" else NO_JSON, shown)
+            if shown[0] not in "{[":
+                self.rejects.add(line, NO_JSON, shown)
+            elif not self.may_be_unclosed:
+                self.rejects.add(line, CUT, shown)
             text = _completed(text[: max(safe, 0)])
         if text.strip():
             value = loads(text)

@@ -29,7 +29,7 @@ from tracekit.formats.text import (
     wrong_format,
 )
 from tracekit.formats.times import scale
-from tracekit.formats.tracing.json_records import CUT, Records, read_records
+from tracekit.formats.tracing.json_records import Records, read_records
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import combined, ordinals, roots
 from tracekit.trace.assemble import assemble
@@ -70,10 +70,9 @@ def read(path: Path) -> list[Trace]:
         head = read_block(stream, 4096, path)
     log, bare = _Log(Rejects(path.name)), head.lstrip().startswith(b"[")
     with collector_paused():
-        for records in read_records(path, "" if bare else "traceEvents", lambda value, line: None, log.rejects):
+        key = "" if bare else "traceEvents"  # the format allows a bare list that is never closed
+        for records in read_records(path, key, lambda value, line: None, log.rejects, may_be_unclosed=bare):
             log.add(records)
-    if bare and log.rejects.counts.pop(CUT, 0):  # the format allows a list that is never closed
-        log.rejects.first = [entry for entry in log.rejects.first if entry.reason != CUT]
     entries = np.concatenate([np.empty(0, ENTRY), *log.entries])
     if (entries["what"] == END).all():
         raise wrong_format(path, NAME, first_line(head), f"trace events, as in  {EXAMPLE}")

@@ -29,7 +29,7 @@ from tracekit.formats.text import (
 )
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.doubts import with_doubts
-from tracekit.mappings.drafts.guesses import rank
+from tracekit.mappings.drafts.guesses import rank, word_list
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
 from tracekit.mappings.drafts.meanings import tables_of
 from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
@@ -40,8 +40,8 @@ from tracekit.mappings.shipped import FORMATS
 from tracekit.mappings.templates import compile_template
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import IGNORED, Trace
-from tracekit.vocabulary import describe
+from tracekit.trace.trace import SkipKind, Trace, skip_kind
+from tracekit.vocabulary import summarize
 
 ENOUGH = 1 << 24
 LONG = 1 << 12
@@ -49,7 +49,7 @@ LONG = 1 << 12
 SAMPLE, DEPTH, PATHS, SHOWN = 2000, 3, 120, 3
 RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """What psql draws below the names of columns, and writes at the end."""
-NOTHING = ("null", "nil", "none", "None", "NULL", "-", "N/A", "undefined")
+NOTHING = word_list("no_value")
 """Texts that stand for no value."""
 NO_CHECK = """\
 # No check can use this draft yet: tracekit did not recognise what the log is about.
@@ -148,20 +148,22 @@ def _nothing(path: Path, found: str) -> TracekitError:
 def _described(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
     """The mapping below comments that say what it makes of the logs."""
     understood = sum(len(np.unique(line.values)) for trace in traces if (line := trace.get("line")) is not None)
-    missed = [aside for trace in traces for aside in trace.set_aside.first if aside.reason != IGNORED]
-    no_rows = {IGNORED, *(aside.reason for aside in missed if aside.field)}  # a field is missing, its row is there
+    missed = [aside for trace in traces for aside in trace.set_aside.first]
+    missed = [aside for aside in missed if skip_kind(aside.reason) is not SkipKind.IGNORED]
+    of_fields = {aside.reason for aside in missed if aside.field}  # a field is missing, its row is there
     total = understood + sum(
-        number for trace in traces for reason, number in trace.set_aside.counts.items() if reason not in no_rows
+        number
+        for trace in traces
+        for reason, number in trace.set_aside.counts.items()
+        if reason not in of_fields and skip_kind(reason) is not SkipKind.IGNORED
     )
     processes = [name for trace in traces for name in trace.processes]
     apart = len(set(processes)) == len(processes)
     names = listed([path.name for path in paths])
     told = [f"Drafted from {names}: {kind}. Understood: {understood:,} of {count(total, 'line')}, such as"]
-    events = [
-        f"  {trace.source(row)}  {trace.event(row)} {_event(trace, row)}"
-        for trace in traces for row in range(min(len(trace), 200))
-    ]  # fmt: skip
-    told += sorted(events, key=lambda event: event.endswith(" internal"))[:SHOWN]
+    events = [(trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))]
+    events.sort(key=lambda event: event[2] is None)
+    told += [f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}" for trace, row, text in events[:SHOWN]]
     if missed:
         told += [
             "Not understood, such as",
@@ -170,11 +172,11 @@ def _described(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: 
     return Draft("\n".join([*(f"# {clean(line)}" for line in told), "", body]), kind, understood, total, apart)
 
 
-def _event(trace: Trace, row: int) -> str:
-    """An event in words; else its fields."""
+def _event(trace: Trace, row: int) -> str | None:
+    """Describes an event in words, or else by its fields. Returns None for an internal event that has neither."""
     fields = trace.fields(row)
-    text = describe(fields, Kind(trace.kind[row]).label)
-    return (text == "internal" and " ".join(f"{k}={v}" for k, v in fields.items() if "." in k)) or text
+    text = summarize(fields, Kind(trace.kind[row]).label)
+    return text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
 
 
 def _drafted(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:

@@ -1,0 +1,58 @@
+"""Recognises and reads the server logs and write-ahead logs of etcd."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from tracekit.formats.etcd.cluster import as_fragment
+from tracekit.formats.etcd.server_log import read_logs
+from tracekit.formats.etcd.wal import SEGMENT_START, read_segment
+from tracekit.formats.format import Format
+from tracekit.trace.trace import Trace
+
+LOG_LINE = rb'"caller": ?"(?:(?:embed|etcdmain|etcdserver|rafthttp|v3rpc|mvcc|raft)/\w+\.go:)|"local-member-id"'
+
+
+def is_server_log(path: Path, head: bytes) -> bool:
+    """Whether one of etcd's packages wrote a line, and the file is not a state trace of the Raft library."""
+    return b"\0" not in head[:16] and bool(re.search(LOG_LINE, head)) and not re.search(rb'"tag": ?"trace"', head)
+
+
+def segments_in(folder: Path) -> list[Path]:
+    """The segments in a data folder, in its ``member`` folder, or in the folder that holds them."""
+    for place in (folder / "member" / "wal", folder / "wal", folder):
+        if found := sorted([*place.glob("*.wal"), *place.glob("*.wal.gz")]):
+            return found
+    return []
+
+
+def read_server_log(path: Path) -> list[Trace]:
+    """The elections that a server logged. Raises TracekitError TK233 if there is no line about Raft."""
+
+    return [as_fragment(path, read_logs(path))]
+
+
+def read_wal(path: Path) -> list[Trace]:
+    """What a server stored, from a segment or a folder. Raises TracekitError TK230 if a record is damaged."""
+
+    return [as_fragment(path, [read_segment(file) for file in segments_in(path) or [path]])]
+
+
+FORMATS = (
+    Format(
+        name="etcd-server-log",
+        summary="log of an etcd server (zap JSON): terms, votes, leaders, restarts",
+        can_read=is_server_log,
+        read=read_server_log,
+        example='{"level":"info","ts":"2026-01-05T09:30:00.062Z","caller":"raft/raft.go:765",'
+        '"msg":"8e9e05c52164694d became leader at term 2"}',
+    ),
+    Format(
+        name="etcd-wal",
+        summary="write-ahead log of an etcd server: a segment, or the data folder",
+        can_read=lambda path, head: bool(re.match(SEGMENT_START, head)),
+        read=read_wal,
+        can_read_folder=lambda folder: bool(segments_in(folder)),
+    ),
+)
