@@ -155,11 +155,19 @@ class Execution:
         result: T = self._derived[function]
         return result
 
-    def assuming(self, function: Callable[[Execution], T], instead: Callable[[Execution], T]) -> Execution:
-        """This execution with something else derived by one function, and so by all that ask for it."""
+    def assuming(
+        self, function: Callable[[Execution], T], instead: Callable[[Execution], T] | T | None = None, **named: T
+    ) -> Execution:
+        """A copy of this execution in which `derive(function)` gives another result.
+
+        instead: that result, or a function that computes it from the copy. The keyword ``value`` also gives the result,
+            and takes it as it is even if it is callable.
+        """
+        if named and (named.keys() != {"value"} or instead is not None):
+            raise TypeError("assuming() takes either `instead` or `value`, and no other keyword")
         other = Execution(self.trace, self.options)
         other.__dict__ |= self.__dict__ | {"_derived": {}}
-        other._derived[function] = instead(other)
+        other._derived[function] = instead(other) if callable(instead) else named.get("value", instead)
         return other
 
     def unusable(self, name: str) -> str:
