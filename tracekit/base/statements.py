@@ -93,6 +93,8 @@ class Link(Code):
     """The first finished before the second started."""
     OVERWRITES = "overwrites"
     """The second write replaced the first."""
+    REVISION = "revision"
+    """The store gave the second a later revision than the first."""
     ARGUMENT = "argument"
     """A whole sentence explains the link. It is shown below the steps."""
 
