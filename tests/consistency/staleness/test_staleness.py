@@ -132,7 +132,7 @@ def timed(draw: st.DrawFn, most: int = 6) -> list[Timed]:
 
 def measured(ops: Sequence[Timed], skew: int = 0, keys: str = "") -> tuple[Staleness, list[int]]:
     """The staleness, and which operation each read is."""
-    execution = Execution(trace_of(ops, keys=keys), Options(skew_ns=skew))
+    execution = Execution(trace_of(ops, clock="time_ns", keys=keys), Options(skew_ns=skew))
     found = staleness_of(execution)
     operation = found.history.sessions.operation[found.reads]
     names = [execution.trace.processes[p] for p in execution.operations.process[operation]]
