@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.history.models.jepsen import workload_named
 from tracekit.history.models.model import Model
 from tracekit.history.operations import Operations, operations_of
@@ -82,9 +83,11 @@ class Budget:
         return -1.0 if self.interrupted else self.seconds - self.steps / STEPS
 
     @property
-    def spent(self) -> str:
+    def spent(self) -> Statement:
         """Why nothing is left, as a reason for unknown."""
-        return "interrupted" if self.interrupted else f"{self.seconds:g} s budget spent"
+        if self.interrupted:
+            return Statement(Why.INTERRUPTED, "interrupted")
+        return Statement(Why.BUDGET, f"{self.seconds:g} s budget spent")
 
 
 class Interrupted(KeyboardInterrupt):
@@ -175,9 +178,10 @@ class Execution:
         column = self.trace.columns.get(name)
         field = FIELD.get(name) or domain_fields().get(name)
         if column is None:
-            return f"{name} is not recorded"
+            return Statement(Why.FIELD_MISSING, f"{name} is not recorded")
         if field is not None and not fits(column, field.type):
-            return f"{name} is recorded as {describe_column(column)}; {field.type} is needed"
+            why = f"{name} is recorded as {describe_column(column)}; {field.type} is needed"
+            return Statement(Why.FIELD_MISSING, why)
         return ""
 
     def witness(self, rows: Iterable[int | tuple[int, str]]) -> tuple[WitnessEvent, ...]:
@@ -197,7 +201,7 @@ class Execution:
         """A tie between two events; without a reason, the one that happens-before gives."""
         receive = self.carrier(int(start), int(end))
         message = None
-        if receive is not None and (reason is None or reason.startswith("message")):
+        if receive is not None and (reason is None or code_of(reason) == Link.MESSAGE):
             reason = reason or self.happens_before.reason(int(self.messages.send_of[receive]), receive)
             message = (self.trace.event(int(self.messages.send_of[receive])), self.trace.event(receive))
         reason = reason or self.happens_before.reason(int(start), int(end))

@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import listed
 from tracekit.consistency.history import History
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
@@ -131,7 +132,7 @@ def first_changes(cells: Cells) -> Int64:
     return ended
 
 
-def began_with(cells: Cells, initial: Int64, keys: Sequence[int]) -> tuple[tuple[str, ...], str]:
+def began_with(cells: Cells, initial: Int64, keys: Sequence[int]) -> Statement:
     """What some keys are taken to have begun with, for ASSUMES, where the first reads of all keys agree; else why not.
 
     initial: shape (keys,): codes of `first_values`, that nothing else speaks for.
@@ -141,9 +142,16 @@ def began_with(cells: Cells, initial: Int64, keys: Sequence[int]) -> tuple[tuple
         first = (a.equals == initial[key]) & (a.start <= first_changes(cells)[key])
         if isin(keys, key[first]).all() and not ((a.equals == ABSENT) & ~isin(key, keys)).any():
             value = a.values.text(int(values[0]))
-            return (f"initial value: {value} (as first read; --model {name}:initial=VALUE says another)",), ""
+            text = f"initial value: {value} (as first read; --model {name}:initial=VALUE says another)"
+            return Statement(Assumed.INITIAL_VALUE, text)
+    return initial_value_unknown(cells, keys)
+
+
+def initial_value_unknown(cells: Cells, keys: Sequence[int]) -> Statement:
+    """The reason for UNKNOWN when the verdict depends on the initial values of some keys."""
+    name = cells.history.model.name
     why = f"nothing says how {cells.listed(keys)} began, and what was read first may have been there"
-    return (), f"{why}: say it with --model {name}:initial=VALUE, or initial=any"
+    return Statement(Why.UNDECLARED, f"{why}: say it with --model {name}:initial=VALUE, or initial=any")
 
 
 def without_unobserved(cells: Cells) -> Cells:

@@ -7,7 +7,7 @@ where rows were set aside that may be operations.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import wraps
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import difference, isin, unique
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
 from tracekit.consistency.history import history_of, transactional
 from tracekit.execution import Execution, Interrupted, Options
@@ -24,8 +25,7 @@ from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.rules.check import check
-from tracekit.rules.gaps import Gaps
-from tracekit.trace.schema import NEMESIS
+from tracekit.rules.gaps import Gaps, without_gaps
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -37,7 +37,9 @@ HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "so
 COMPLETE = "--complete, if the file holds the whole run"
 """What spares the doubt about a file whose end nobody has marked."""
 
-NEW_VALUES = "transactions that are not recorded wrote new values, as the recorded ones do (assumed)"
+NEW_VALUES = Statement(
+    Assumed.NEW_VALUES, "transactions that are not recorded wrote new values, as the recorded ones do (assumed)"
+)
 """A result that rests on this has only violations which more transactions could not explain."""
 
 ALWAYS = -(2**63)
@@ -55,41 +57,49 @@ class Doubts:
     began_late: whether some client's first events are not recorded: then the initial values are not known.
     """
 
-    missing: tuple[tuple[str, int], ...]
-    reasons: tuple[str, ...]
+    missing: tuple[tuple[Statement, int], ...]
+    reasons: tuple[Statement, ...]
     began_late: bool
 
 
 def doubts_of(execution: Execution) -> Doubts:
     """Looks at rows set aside, coverage, gaps and the end of the file; ask through `execution.derive`."""
-    trace, operations, moment = execution.trace, execution.operations, _moments(execution)
+    trace, operations, time = execution.trace, execution.operations, _event_times(execution)
+    gaps = execution.derive(Gaps)
     clients = {trace.processes[code]: int(code) for code in unique(operations.process)}
-    last = (
-        {name: int(moment[trace.process == code].max()) for name, code in clients.items()} if trace.run.coverage else {}
-    )
-    missing: list[tuple[str, int]] = []
-    spoiled = trace.set_aside.describe_relevant(lambda name: name not in HARMLESS_FIELDS and "." not in name)
-    if spoiled:
-        missing.append((spoiled, ALWAYS))
-    late, early = ([name for name, c in trace.run.coverage.items() if name in clients and not c.get(end, True)]
-                   for end in ("start", "end"))  # fmt: skip
-    if late:
-        missing.append((f"the first events of {listed(late[:3])} are not recorded", ALWAYS))
-    if early:
-        since = min(last[name] for name in early)
-        missing.append((f"the last events of {listed(early[:3])} are not recorded", since))
+
+    def first_to_end(names: Iterable[str]) -> int:
+        return min(int(time[trace.process == clients[name]].max()) for name in names)
+
+    missing: list[tuple[Statement, int]] = []
+    if skipped := gaps.skipped(lambda name: name not in HARMLESS_FIELDS and "." not in name):
+        missing.append((skipped, ALWAYS))
+    if late := [name for name in gaps.late_starts if name in clients]:
+        missing.append((_events_missing(f"the first events of {listed(late[:3])} are not recorded"), ALWAYS))
+    if early := [name for name in gaps.early_ends if name in clients]:
+        missing.append(
+            (_events_missing(f"the last events of {listed(early[:3])} are not recorded"), first_to_end(early))
+        )
     if absent := _absent_clients(execution):
-        missing.append((f"nothing is recorded of {listed(absent[:3])}", ALWAYS))
-    if gaps := execution.derive(Gaps).in_seq(operations.process):
-        order = execution.program_order
-        rows = order.gaps(trace)
-        before = order.rows[np.maximum(order.starts[trace.process[rows]] + order.index[rows] - 1, 0)]
-        known = np.minimum(moment[before], moment[rows] - 1)  # a clock may tick too slowly to tell the two apart
-        missing.append((gaps, int(np.where(order.index[rows] > 0, known, ALWAYS).min())))
-    if why := execution.derive(Gaps).cut_file:
-        missing.append((why, min(int(moment[trace.process == code].max()) for code in clients.values())))
-    reasons = (f"{spoiled}: they may belong to operations",) if spoiled else ()
+        missing.append((_events_missing(f"nothing is recorded of {listed(absent[:3])}"), ALWAYS))
+    if in_seq := gaps.in_seq(operations.process):
+        missing.append((in_seq, _time_of_first_gap(execution, time)))
+    if gaps.cut_file:
+        missing.append((gaps.cut_file, first_to_end(clients)))
+    reasons = (skipped.reworded(f"{skipped}: they may belong to operations"),) if skipped else ()
     return Doubts(tuple(missing), reasons, bool(late))
+
+
+def _events_missing(sentence: str) -> Statement:
+    return Statement(Why.EVENTS_MISSING, sentence)
+
+
+def _time_of_first_gap(execution: Execution, time: NDArray[np.int64]) -> int:
+    """The earliest time at which an event that is left out of `seq` can have happened."""
+    order, rows = execution.program_order, execution.derive(Gaps).rows_after_gap
+    before = order.rows[np.maximum(order.starts[execution.trace.process[rows]] + order.index[rows] - 1, 0)]
+    since = np.minimum(time[before], time[rows] - 1)  # A coarse clock may give both events the same time.
+    return int(np.where(order.index[rows] > 0, since, ALWAYS).min())
 
 
 def _absent_clients(execution: Execution) -> list[str]:
@@ -97,10 +107,7 @@ def _absent_clients(execution: Execution) -> list[str]:
 
     Those that a client talks to are servers. Registers show an unrecorded client by a value that no other one wrote.
     """
-    trace, coverage = execution.trace, execution.trace.run.coverage
-    silent = np.flatnonzero(np.bincount(trace.process, minlength=len(trace.processes)) == 0)
-    absent = {trace.processes[code] for code in silent} | set(coverage).difference(trace.processes)
-    absent -= {NEMESIS, *set(coverage).difference(trace.run.partial)}
+    trace, absent = execution.trace, execution.derive(Gaps).absent_processes
     if absent and (peer := trace.get("peer")) is not None and peer.texts is not None:
         asked = isin(trace.process, execution.operations.process) & peer.present
         absent -= {peer.text(code) for code in unique(peer.values[asked])}
@@ -115,7 +122,7 @@ def _absent_clients(execution: Execution) -> list[str]:
     return sorted(absent)
 
 
-def _moments(execution: Execution) -> NDArray[np.int64]:
+def _event_times(execution: Execution) -> NDArray[np.int64]:
     """Shape (n,): the moment of every event in real time, as the history has it."""
     column = execution.operations.real_time.column
     found = None if column is None else execution.trace.get(column)
@@ -124,15 +131,14 @@ def _moments(execution: Execution) -> NDArray[np.int64]:
 
 def _without_doubt(execution: Execution, since: int) -> Trace | None:
     """What had been recorded when events may have begun to be missing; None where no clock tells."""
-    trace, moment = execution.trace, _moments(execution)
+    trace, moment = execution.trace, _event_times(execution)
     skew = execution.derive(history_of).skew
     if since == ALWAYS or skew is None or (transactional(execution) and (execution.operations.invoke < 0).all()):
         return None
     kept = moment <= since - skew
     if len(unique(trace.process[moment == since])) > 1:
         kept &= moment < since  # what is missing of one may have happened before what another did in that moment
-    whole = trace.select(kept)
-    return replace(whole, complete=True, run=replace(whole.run, coverage={}))
+    return without_gaps(trace.select(kept))
 
 
 def only(found: CheckResult, kept: Sequence[Violation]) -> CheckResult:
@@ -144,7 +150,7 @@ def only(found: CheckResult, kept: Sequence[Violation]) -> CheckResult:
 def _weighed(execution: Execution, options: Options, found: CheckResult, judge: CheckFunction) -> CheckResult:
     """The result without the violations that something missing may explain."""
     doubts = execution.derive(doubts_of)
-    if found.violations_total and doubts.missing and NEW_VALUES not in found.rests_on:
+    if found.violations_total and doubts.missing and not has_code(found.rests_on, Assumed.NEW_VALUES):
         if (whole := _without_doubt(execution, min(moment for _, moment in doubts.missing))) is not None:
             certain = judge(Execution(whole, execution.options), options)
             if transactional(execution) or (execution.operations.invoke < 0).any():
@@ -156,7 +162,8 @@ def _weighed(execution: Execution, options: Options, found: CheckResult, judge: 
         why = listed([what for what, _ in doubts.missing])
         shown = found.violations[0].summary if found.violations else "It is violated as recorded."
         facts = {name: fact for name, fact in found.facts.items() if name != "violated_keys"}
-        reasons = (*found.reasons, f"{shown} But {why}, which may explain it.", *doubts.reasons)
+        excuse = doubts.missing[0][0].reworded(f"{shown} But {why}, which may explain it.")
+        reasons = (*found.reasons, excuse, *doubts.reasons)
         tried = (*found.tried, COMPLETE) if execution.derive(Gaps).cut_file else found.tried
         return replace(
             found, violations=(), violations_total=0, reasons=reasons, facts=facts, tried=tried,

@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import isin, order_by, unique
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.consistency.cells import Cells, alone, cells_of
 from tracekit.consistency.doubts import client_check
@@ -22,7 +22,7 @@ from tracekit.consistency.findings import Broken, broken_by
 from tracekit.consistency.history import GIVE_SKEW, either, history_of
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.canonical import json_text
-from tracekit.history.models import ABSENT, UNANSWERED
+from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column
@@ -53,11 +53,12 @@ def durability(execution: Execution, options: Options) -> CheckResult:
     """What was acknowledged is in the last reads."""
     history = execution.derive(history_of)
     if history.choice is None:
-        return CheckResult(reasons=(history.undeclared,))
+        return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
     cells = cells_of(history)
     if len(unclear := np.append(cells.actions.malformed, cells.actions.lost)):
         some, first = count(len(unclear), "operation"), history.event(unclear.min())
-        return CheckResult(reasons=(f"{some} that the model {history.model.name} cannot read (first: {first})",))
+        why = f"{some} that the model {history.model.name} cannot read (first: {first})"
+        return CheckResult(reasons=(Statement(Why.UNSUPPORTED, why),))
     broken, found = _drains(cells) if history.model.name == "bag" else _final_reads(cells, execution.trace.get(FINAL))
     budget = Budget(options.budget_s)
     return replace(
@@ -97,7 +98,7 @@ def _final_reads(cells: Cells, final: Column | None) -> tuple[list[Broken], Chec
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
         tried=(GIVE_SKEW,) if unproven else (),
-        rests_on=(f"final reads: {which}",),
+        rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}"),),
     )
 
 
@@ -114,12 +115,12 @@ def _allow_for_skew(cells: Cells, entry: int) -> Cells:
 
 def _drains(cells: Cells) -> tuple[list[Broken], CheckResult]:
     found = [one for key in unique(cells.key).tolist() for one in _queue(alone(cells, key))]
-    reasons = tuple(one for one in found if isinstance(one, str))[:LISTED]
+    reasons = tuple(one for one in found if isinstance(one, Statement))[:LISTED]
     examined = {"operations": len(unique(cells.actions.operation))}
     return [one for one in found if isinstance(one, Broken)], CheckResult(examined=examined, reasons=reasons)
 
 
-def _queue(cells: Cells) -> Iterator[Broken | str]:
+def _queue(cells: Cells) -> Iterator[Broken | Statement]:
     """What came out of a queue and never went in, and what never came out; a text says why that is no violation."""
     a, calls, history = cells.actions, cells.calls, cells.history
     names, unanswered = np.array(calls.functions)[calls.function], calls.answered == UNANSWERED
@@ -146,9 +147,11 @@ def _queue(cells: Cells) -> Iterator[Broken | str]:
         text += f" Dequeues without an answer explain at most {excused}." if excused else ""
         yield broken_by(cells, "lost-elements", text, [*lost[:4], last], breaks=last, facts={"elements": texts[:100]})
     elif lost:
-        yield f"{told}. A dequeue or a drain without an answer may explain it"
+        yield Statement(Why.AMBIGUOUS, f"{told}. A dequeue or a drain without an answer may explain it")
     elif missing:
-        yield f"{told}. Nobody drained the queue afterwards: end the run with a call `drain`"
+        yield Statement(
+            Why.NOT_SETTLED, f"{told}. Nobody drained the queue afterwards: end the run with a call `drain`"
+        )
 
 
 def _some(texts: list[str]) -> str:

@@ -11,6 +11,7 @@ from typing import Any
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement
 from tracekit.consistency.cells import Cells
 from tracekit.consistency.history import BEFORE
 from tracekit.execution import Budget
@@ -51,7 +52,7 @@ class Undecided:
     advice: what would spare the method this.
     """
 
-    reason: str
+    reason: Statement
     at: int
     since: int
     open: int
@@ -115,7 +116,7 @@ def broken_by(
     core: Iterable[int],
     *,
     breaks: int = -1,
-    ties: Iterable[tuple[int, int, str]] | None = None,
+    ties: Iterable[tuple[int, int, Statement]] | None = None,
     facts: Mapping[str, Any] | None = None,
 ) -> Broken:
     """A key that a few operations show to be broken, given as entries of the cells.

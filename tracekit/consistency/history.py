@@ -15,12 +15,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Link, Statement, Why
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, Actions, Choice, Model, actions_of, choose, parse_model
-from tracekit.history.models.choice import recorded_functions
+from tracekit.history.models.choice import Chosen, recorded_functions
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import NEVER, Operations, Outcome
 from tracekit.history.sessions import READS
@@ -30,12 +31,12 @@ from tracekit.trace.columns import Column, ListColumn
 
 Operation = int | np.integer[Any]
 
-Tie = tuple[Operation, Operation, str]
+Tie = tuple[Operation, Operation, Statement]
 """Two operations, and why the first comes before the second: it reads well beside the second."""
 
-BEFORE = "began after that had ended"
-READS_FROM = "read-from"
-SAME_PROCESS = "same process"
+BEFORE = Statement(Link.REAL_TIME, "began after that had ended")
+BEFORE_REVERSED = Statement(Link.REAL_TIME, "ended before that began")
+READS_FROM = Statement(Link.READS_FROM, "read-from")
 """Why one operation comes before another."""
 
 VERBS: Mapping[str, tuple[str, str, str]] = {
@@ -61,6 +62,8 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
 GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
 """What to try when nothing bounds the difference between the clients' clocks."""
 
+NO_RESPONSE = Statement(Why.NOTHING_EXAMINED, "no operation was answered, so nothing says what the system did")
+
 ANSWERING = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
 """Calls that are about their answer; all others are about their argument."""
 
@@ -76,7 +79,7 @@ class History:
 
     execution: Execution
     choice: Choice | None
-    undeclared: str
+    undeclared: Statement | None
 
     @property
     def operations(self) -> Operations:
@@ -114,7 +117,7 @@ class History:
     @property
     def only_read(self) -> bool:
         """Whether nothing but reads was called, and nobody said what was read."""
-        said = self.choice is not None and self.choice.origin != "inferred"
+        said = self.choice is not None and self.choice.origin is not Chosen.INFERRED
         return not said and recorded_functions(self.operations) <= READS
 
     @cached_property
@@ -256,16 +259,16 @@ class History:
         shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
         tied = [(int(one), int(other), reason) for one, other, reason in ties]
         for write, read, reason in tied:
-            if reason == READS_FROM and write != culprit and start[write] <= end[read] < end[write]:
+            if reason.code is Link.READS_FROM and write != culprit and start[write] <= end[read] < end[write]:
                 shown[write] = False
         rows = {o: self.row(o, ended) for o, ended in shown.items()}
         ordered = sorted(rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o]))
         place, edges = {o: at for at, o in enumerate(ordered)}, []
         for one, other, reason in tied:
-            back = reason == BEFORE and place[one] > place[other]
-            edges.append(
-                (rows[other], rows[one], "ended before that began") if back else (rows[one], rows[other], reason)
-            )
+            if reason.code is Link.REAL_TIME and place[one] > place[other]:
+                edges.append((rows[other], rows[one], BEFORE_REVERSED))
+            else:
+                edges.append((rows[one], rows[other], reason))
         events = [(rows[o], self._event(o, over)) for o in ordered]
         return witness.violation(self.execution, anomaly, summary, events, facts=facts, ties=edges)
 
@@ -299,11 +302,12 @@ def history_of(execution: Execution) -> History:
     """
     declared = execution.trace.run.model
     try:
-        return History(execution, choose(execution.operations, execution.options.model, declared), "")
+        return History(execution, choose(execution.operations, execution.options.model, declared), None)
     except TracekitError as error:
         if execution.options.model:
             raise
-        return History(execution, None, f"the run declares the model {declared}: {error.summary}")
+        why = f"the run declares the model {declared}: {error.summary}"
+        return History(execution, None, Statement(Why.UNSUPPORTED, why))
 
 
 def transactional(execution: Execution) -> bool:

@@ -181,6 +181,11 @@ def position(results: Iterable[CheckResult]) -> tuple[tuple[str, ...], tuple[str
     return tuple(sorted(strongest)), tuple(sorted(weakest))
 
 
+def any_violated(results: Iterable[CheckResult]) -> bool:
+    """Whether some model on the ladder is violated."""
+    return any(result.check in RELATED and result.verdict is Verdict.VIOLATED for result in results)
+
+
 def summary(results: Iterable[CheckResult]) -> str:
     """One line: ``sequential holds, linearizable fails: 2 stale reads``; empty where the history has no place on it."""
     results = list(results)

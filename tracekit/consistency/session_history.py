@@ -11,10 +11,11 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.base.words import count
-from tracekit.consistency.cells import Cells, began_with, cells_of, first_changes, first_values
+from tracekit.consistency.cells import Cells, began_with, cells_of, first_changes, first_values, initial_value_unknown
 from tracekit.consistency.doubts import client_check, doubts_of
-from tracekit.consistency.history import History, Tie, history_of
+from tracekit.consistency.history import NO_RESPONSE, History, Tie, history_of
 from tracekit.consistency.linearizability.readings import ONLY_READS
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, choose
@@ -71,10 +72,10 @@ class SessionHistory(History):
     """
 
     sessions: Sessions
-    ambiguity: str
-    unjudged: str
-    beginning: str
-    assumes: tuple[str, ...]
+    ambiguity: Statement | None
+    unjudged: Statement | None
+    beginning: Statement | None
+    assumes: tuple[Statement, ...]
 
     def tied(self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any]) -> Violation:
         """A violation by the ties between its operations; the last answer among them is the culprit."""
@@ -101,22 +102,24 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     history, trace, operations = execution.derive(history_of), execution.trace, execution.operations
     choice, cells, late = history.choice, cells_of(history), execution.derive(doubts_of).began_late
     sessions = sessions_of(trace, operations, cells.actions, cells.initial, late, unread)
-    assumes, why = tuple[str, ...](), ""
+    assumes, why = tuple[Statement, ...](), None
     if not late and (choice is None or choice.initial is None) and _may_be_initial(cells, sessions):
         initial = first_values(cells)
         initial = np.where(initial == ANY, cells.initial, initial)
         if keys := np.flatnonzero(initial != cells.initial).tolist():
-            assumes, why = began_with(cells, initial, keys)
+            statement = began_with(cells, initial, keys)
+            assumes, why = ((statement,), None) if statement.code is Assumed.INITIAL_VALUE else ((), statement)
             sessions = sessions_of(trace, operations, cells.actions, initial, late, unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
             why, sessions = ONLY_READS, sessions_of(trace, operations, cells.actions, initial, began_late=True)
-    unjudged = ""
+    unjudged = None
     if len(sessions.unclear):
         first, many = history.event(sessions.unclear[0]), len(sessions.unclear)
         where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
-        unjudged = (
+        unjudged = Statement(
+            Why.UNSUPPORTED,
             f"{count(many, 'operation')} {'are' if many > 1 else 'is'} neither reads nor writes, or "
-            f"cannot be told apart (first: {first}): reads of {where} are not judged"
+            f"cannot be told apart (first: {first}): reads of {where} are not judged",
         )
     ambiguity = _ambiguity(history, sessions)
     return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes)
@@ -151,18 +154,19 @@ def _may_be_initial(cells: Cells, sessions: Sessions) -> bool:
     return bool(((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any())
 
 
-def _ambiguity(history: History, sessions: Sessions) -> str:
+def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     """Reads whose write is not determined. With them the problem is NP-complete (Bouajjani et al., POPL 2017)."""
     reads = np.flatnonzero((sessions.source == AMBIGUOUS) & ~sessions.unclear_keys[sessions.key])
     if not len(reads):
-        return ""
+        return None
     first = int(reads[0])
     same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
     read, times = sessions.operation[first], int(same.sum())
     written = f"{times} times" if times > 1 else "though it is the initial value"
-    return (
+    return Statement(
+        Why.AMBIGUOUS,
         f"which write {count(len(reads), 'read')} returned is open: {history.answer(read)} was written to "
-        f"{history.place(read)} {written} (repeated values make the problem NP-hard)"
+        f"{history.place(read)} {written} (repeated values make the problem NP-hard)",
     )
 
 
@@ -179,13 +183,13 @@ class Found:
 
     violations: Sequence[Callable[[], Violation]] = ()
     total: int = 0
-    reasons: tuple[str, ...] = ()
+    reasons: tuple[Statement, ...] = ()
     tried: tuple[str, ...] = ()
     method: str = ""
     certificate: Any = None
     facts: Mapping[str, Any] = field(default_factory=dict)
     remark: str = ""
-    rests_on: tuple[str, ...] = ()
+    rests_on: tuple[Statement, ...] = ()
 
 
 def result_of(history: SessionHistory, found: Found, method: str, repeated: bool = False) -> CheckResult:
@@ -196,16 +200,16 @@ def result_of(history: SessionHistory, found: Found, method: str, repeated: bool
     ]
     violations = [*unwritten, *found.violations]
     total = len(thin) + found.total
-    ambiguity = "" if repeated else history.ambiguity
+    ambiguity = None if repeated else history.ambiguity
     reasons = [
         why for why in (history.unjudged, history.undeclared, ambiguity, history.beginning, *found.reasons) if why
     ]
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
     if not answered and len(history.operations):
-        reasons.append("no operation was answered, so nothing says what the system did")
+        reasons.append(NO_RESPONSE)
     elif not reads and not reasons:
-        reasons.append("no read was answered, so nothing says what the clients saw")
+        reasons.append(Statement(Why.NOTHING_EXAMINED, "no read was answered, so nothing says what the clients saw"))
     counts = {"sessions": sessions.count, "reads": reads, "writes": int(sessions.write.sum())}
     return CheckResult(
         examined=counts if answered and reads else {},
@@ -254,9 +258,9 @@ def session_check(
                 found = result_of(other, judge(other, options), method, repeated)
                 if not found.violations_total:
                     cells, keys = cells_of(history), unique(history.keys[0][early]).tolist()
-                    reasons = (*found.reasons, began_with(cells, cells.initial, keys)[1])
+                    reasons = (*found.reasons, initial_value_unknown(cells, keys))
                     found = replace(found, reasons=reasons, certificate=None)
-            undecided = found.verdict is Verdict.UNKNOWN and found.reasons == (history.ambiguity,)
+            undecided = found.verdict is Verdict.UNKNOWN and [*map(code_of, found.reasons)] == [Why.AMBIGUOUS]
             return replace(found, tried=(*found.tried, DISTINCT)) if undecided else found
 
         return client_check(name, applies, columns=("f", "value"), measured=True, **more)(check)
@@ -308,5 +312,7 @@ def guessed(execution: Execution) -> SessionHistory:
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen
     certain = replace(sessions, source=source)
-    other = execution.assuming(session_history, lambda e: replace(history, execution=e, sessions=certain, ambiguity=""))
+    other = execution.assuming(
+        session_history, lambda e: replace(history, execution=e, sessions=certain, ambiguity=None)
+    )
     return other.derive(session_history)

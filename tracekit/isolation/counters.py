@@ -7,6 +7,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.statements import Why
 from tracekit.isolation.initial import before_changes
 from tracekit.isolation.relations import NONE, Anomalies, final, own_last, turns
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
@@ -45,7 +46,7 @@ class Counters:
         if txns.began_with is None and len(self.reads):
             preloaded = self._preloaded(txns)
             why = "with a read of a counter that may not have begun at 0; record its first value as a write, or say"
-            txns.set_aside(self.reads.txn[preloaded], f"{why} --model rw-register:initial=NUMBER")
+            txns.set_aside(self.reads.txn[preloaded], f"{why} --model rw-register:initial=NUMBER", Why.UNDECLARED)
             self.reads = self.reads[~preloaded]
 
     def _preloaded(self, txns: Transactions) -> Bool:

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count, listed
 from tracekit.consistency.ladder import ruled_out
 from tracekit.isolation.cycles import Cycle, has_phantom, kind_of
@@ -110,13 +111,17 @@ class _Story:
             (txns.row[txn], f"runs {self.title(txn)}: {', '.join(text for text, _ in lines[txn]) or 'no steps'}")
             for txn in lines
         ]
-        ties: dict[tuple[int, int, str], dict[str, Any]] = {}
+        ties: dict[tuple[int, int, Statement], dict[str, Any]] = {}
         for found, lead in ((cycle.edges, ""), (cycle.grounds, "This rests on ")) if cycle else ():
             for edge in (found[row] for row in np.flatnonzero(isin([found.tail, found.head], list(lines)).all(0))):
                 tail, head, text = int(edge.tail), int(edge.head), lead + self.sentence(edge)
                 ends = {"from": txns.event(tail), "to": txns.event(head)}
                 kind = Kind(int(edge.kind)).name.lower()
-                ties[txns.row[tail], txns.row[head], text] = ends | {"kind": kind, "text": text, "cyclic": not lead}
+                ties[txns.row[tail], txns.row[head], Statement(Link.ARGUMENT, text)] = ends | {
+                    "kind": kind,
+                    "text": text,
+                    "cyclic": not lead,
+                }
         boxes = [
             {"event": txns.event(txn), "name": self.title(txn), "steps": [*map(list, lines[txn])]} for txn in lines
         ]

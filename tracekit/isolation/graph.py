@@ -8,6 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.statements import Statement
 from tracekit.execution import STEPS, Budget
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
@@ -186,5 +187,5 @@ class Decision:
     inferred: int
     order: Int64 | None = None
     conflict: Int64 | None = None
-    reason: str = ""
+    reason: Statement | None = None
     by_visibility: bool = False

@@ -6,6 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import at_or, lookup
 from tracekit.isolation.transactions import NIL, F, Steps, Transactions
@@ -25,7 +26,7 @@ class Initial:
     """
 
     values: Int64
-    assumes: tuple[str, ...] = ()
+    assumes: tuple[Statement, ...] = ()
     known: bool = True
     in_doubt: bool = False
 
@@ -46,13 +47,15 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
     if (seen == NIL).all():
         return Initial(values, known=len(seen) > 0)
     if len(seen) > 1 and not txns.began_anyhow:
-        txns.set_aside(first.txn[first.value != NIL], f"with a read of a value that nobody had written; {ADVICE}")
+        why = f"with a read of a value that nobody had written; {ADVICE}"
+        txns.set_aside(first.txn[first.value != NIL], why, Why.UNDECLARED)
     if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # a scan may have seen that a key was absent
         earliest = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
     what = f"value: {txns.values.text(seen[0])}, which was" if len(seen) == 1 else "values: those that were"
-    return Initial(values, (f"initial {what} read first (assumed)",), in_doubt=len(seen) > 1 or len(first) == 1)
+    assumption = Statement(Assumed.INITIAL_VALUE, f"initial {what} read first (assumed)")
+    return Initial(values, (assumption,), in_doubt=len(seen) > 1 or len(first) == 1)
 
 
 def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:

@@ -84,7 +84,7 @@ def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
         return {name: checks()[name] for name in names if registers and name.startswith("isolation.")}
     name = next((name for name in COUNTERPARTS if name in names), names[0])
     advice = CheckResult(
-        reasons=("it judges single operations, and this history has transactions",),
+        reasons=(Statement(Why.UNSUPPORTED, "it judges single operations, and this history has transactions"),),
         tried=(f"--expect {COUNTERPARTS.get(name, 'causal')}, the nearest isolation level",),
     )
     return {name: replace(checks()[name], run=lambda execution, options: advice)}

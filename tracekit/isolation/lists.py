@@ -7,6 +7,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
 from tracekit.isolation.relations import (
     NONE,
@@ -60,7 +61,7 @@ class Lists:
         lasts = appended & ~txns.failed[steps.txn]
         times = lookup(names[lasts], names)[1]
         twice, other = lasts & (times > 1), ~appended & (steps.f != F.READ)
-        txns.set_aside(steps.txn[twice], "with an element that is appended to its list more than once")
+        txns.set_aside(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
         txns.set_aside(steps.txn[other], "with another change of a list than append")
         shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[")[steps.value]
         txns.set_aside(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")

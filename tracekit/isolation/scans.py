@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin
+from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.rewriting import MOST, Step, TooMuchError, expanded
@@ -64,7 +65,7 @@ class Scans:
         self._index(steps[steps.f != F.SCAN] + found)
         self.steps = expanded(txns, steps, steps.f == F.SCAN, self._reads)
         why = "with a scan that found a key which nobody had written; record the values that scans find, or say"
-        txns.set_aside(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE")
+        txns.set_aside(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
 
     def _index(self, steps: Steps) -> None:
         """For each key its values, with the moment since which it may have each; and the keys in order."""

@@ -67,7 +67,7 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
         if budget.left <= 0:
             where = versions.txns.event(versions.txns.steps.txn[wrong.at.min()])
             left = f"the last order that was tried fails at {count(len(unique(wrong.at)), 'step')} (first: {where})"
-            return Decision(graph, evident, order, reason=f"{budget.spent}: {left}")
+            return Decision(graph, evident, order, reason=budget.spent.reworded(f"{budget.spent}: {left}"))
         forced, wrong = wrong.pruned(graph.contradicts(wrong.edges, order))
         if len(forced):
             graph = Graph(nodes, graph.edges + forced, budget)

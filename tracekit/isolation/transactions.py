@@ -15,6 +15,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
@@ -114,7 +115,7 @@ class Transactions:
     def __init__(self, execution: Execution) -> None:
         trace, operations = execution.trace, execution.operations
         self.execution, self.initial = execution, len(operations)
-        self.reasons: list[str] = []
+        self.reasons: list[Statement] = []
         self.ok, self.failed = operations.outcome == Outcome.OK, operations.outcome == Outcome.FAIL
         self.start, self.end = np.where(operations.doubtful, BEGINNING, operations.start), operations.end
         history = execution.derive(history_of)
@@ -176,9 +177,11 @@ class Transactions:
         self.unreadable = int(self.start[steps.txn[(unknown | blank) & counts]].min(initial=NEVER))
         why = "with a step that is no known micro-operation [f key value]"
         self.set_aside(steps.txn[unknown & ~blank & counts], why)
-        self.set_aside(np.flatnonzero(self.ok & ~self.answered), "without a record of what was read")
+        self.set_aside(np.flatnonzero(self.ok & ~self.answered), "without a record of what was read", Why.FIELD_MISSING)
         doubtful = self.execution.operations.doubtful
-        self.set_aside(np.flatnonzero(doubtful), "whose invocation and completion do not fit together")
+        self.set_aside(
+            np.flatnonzero(doubtful), "whose invocation and completion do not fit together", Why.CONTRADICTORY
+        )
 
     def pairs(self, steps: Steps) -> Int64:
         """One number for the key and the value of each step; valid until `values` grows."""
@@ -187,12 +190,12 @@ class Transactions:
     def __len__(self) -> int:
         return self.initial
 
-    def set_aside(self, txns: Int64, why: str) -> None:
+    def set_aside(self, txns: Int64, why: str, code: Why = Why.UNSUPPORTED) -> None:
         """Notes that some transactions are not judged in full."""
         if len(txns):
             row, trace = int(self.row[txns.min()]), self.execution.trace
             place = ", ".join(filter(None, [trace.event(row), trace.source(row)]))
-            self.reasons.append(f"{count(len(unique(txns)), 'transaction')} {why} (first: {place})")
+            self.reasons.append(Statement(code, f"{count(len(unique(txns)), 'transaction')} {why} (first: {place})"))
 
     @cached_property
     def in_session(self) -> Bool:
@@ -202,12 +205,15 @@ class Transactions:
         return np.where(self.failed, False, ~isin(operations.process, tangled))
 
     @property
-    def tangled(self) -> list[str]:
+    def tangled(self) -> list[Statement]:
         """Why the order of some client's transactions is not known; empty where it is."""
-        return [
-            f"the client of {self.event(txn)} ran several transactions at a time, so their order is not known"
-            for txn in np.flatnonzero(self.ok & ~self.in_session)[:1]
-        ]
+        overlapped = np.flatnonzero(self.ok & ~self.in_session)
+        if not len(overlapped):
+            return []
+        why = (
+            f"the client of {self.event(overlapped[0])} ran several transactions at a time, so their order is not known"
+        )
+        return [Statement(Why.ORDER_UNKNOWN, why)]
 
     @cached_property
     def by_session(self) -> Int64:

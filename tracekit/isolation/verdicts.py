@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.doubts import NEW_VALUES, doubts_of, only
 from tracekit.consistency.ladder import ruled_out
 from tracekit.execution import Budget, Execution, Options
@@ -20,7 +21,9 @@ from tracekit.isolation.transactions import F
 from tracekit.isolation.versions import UNWRITTEN, Versions, lost_updates, unrepeated
 from tracekit.results import CheckResult, Violation
 
-EMPTY = "initial state: empty, counters at 0 (assumed; else say --model rw-register:initial=VALUE)"
+EMPTY = Statement(
+    Assumed.INITIAL_VALUE, "initial state: empty, counters at 0 (assumed; else say --model rw-register:initial=VALUE)"
+)
 CERTIFIED = 100_000
 """Of more transactions the commit order is not written down."""
 
@@ -62,7 +65,9 @@ def _despite_gaps(versions: Versions, found: CheckResult) -> CheckResult:
     if not unreadable:
         return found
     why = f"{found.violations[0].summary} But the steps of some transactions are not known, which may explain it."
-    return replace(only(found, []), reasons=(why, *txns.reasons), suspected=found.violations[:1])
+    return replace(
+        only(found, []), reasons=(Statement(Why.FIELD_MISSING, why), *txns.reasons), suspected=found.violations[:1]
+    )
 
 
 def _protected(versions: Versions, level: Level) -> Reads:

@@ -8,6 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.operations import NEVER
@@ -58,7 +59,8 @@ class Versions:
         self.vague = bool((self.reads.writer == NONE).any() or len(self.counters.reads))
         if self.vague:
             guarded = steps.txn[(steps.f == F.READ) & ~self.committed[steps.txn] & ~txns.failed[steps.txn]]
-            txns.set_aside(guarded, "with a cas or an insert and no answer, where reads may have seen several writes")
+            why = "with a cas or an insert and no answer, where reads may have seen several writes"
+            txns.set_aside(guarded, why, Why.AMBIGUOUS)
         self.order = of_lists.order + self._numbered() + self._assumed(choice.settings if choice else {})
         self.anomalies: dict[str, Anomalies] = {}
         for part in (of_registers.anomalies, of_lists.anomalies, self.counters.anomalies):
@@ -82,12 +84,13 @@ class Versions:
         txns, reader = self.txns, self.txns.steps.txn[found.at]
         found, reader = found[self.committed[reader]], reader[self.committed[reader]]
         if name == "garbage-read" and txns.began_anyhow:
-            txns.set_aside(reader, "that read elements which a list may have had at first; record them as appends")
+            why = "that read elements which a list may have had at first; record them as appends"
+            txns.set_aside(reader, why, Why.EVENTS_MISSING)
             return found[:0]
         if name not in UNWRITTEN or txns.unreadable == NEVER:
             return found
         excused = (txns.committed_by[reader] >= txns.unreadable) | (self.skew is None)
-        txns.set_aside(reader[excused], "that read what only unknown steps can have written")
+        txns.set_aside(reader[excused], "that read what only unknown steps can have written", Why.FIELD_MISSING)
         return found[~excused]
 
     @cached_property
@@ -114,21 +117,24 @@ class Versions:
         version = self.txns.version[self.writes.at]
         numbered = (version >= 0) & self.txns.ok[self.writes.txn]
         if numbered.any():
-            self.assumes.append("order of versions: the numbers that the store gave them")
+            self._assume_order("the numbers that the store gave them")
         return _in_turn(self.writes[numbered], self.writes.key[numbered], version[numbered], version[numbered])
 
     def _assumed(self, settings: Mapping[str, str]) -> Edges:
         """The order of versions by what the caller assumes of every single key."""
         txns, writes = self.txns, self.writes
         if settings.get("keys") == "sequential":
-            self.assumes.append("order of versions: a client's writes to one key take effect in turn (keys=sequential)")
+            self._assume_order("a client's writes to one key take effect in turn (keys=sequential)")
             writes = writes[(txns.in_session & txns.ok)[writes.txn]]
             turn, client = np.argsort(txns.by_session)[writes.txn], txns.execution.operations.process[writes.txn]
             return _in_turn(writes, writes.key * len(txns.execution.trace.processes) + client, turn, turn)
         if settings.get("keys") == "linearizable" and self.skew is not None:
-            self.assumes.append("order of versions: writes to one key take effect in real time (keys=linearizable)")
+            self._assume_order("writes to one key take effect in real time (keys=linearizable)")
             return _in_turn(writes, writes.key, txns.start[writes.txn], txns.committed_by[writes.txn])
         return edges(Kind.WW, [], [])
+
+    def _assume_order(self, source: str) -> None:
+        self.assumes.append(Statement(Assumed.ORDER, f"order of versions: {source}"))
 
     def write_of(self, txn: Int64, key: Int64) -> Int64:
         """Rows of `writes`; `NONE` where the transaction does not write the key."""

@@ -12,6 +12,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Budget
 from tracekit.isolation.graph import A_CALL, AN_EDGE, Decision, Graph, Nodes, likely_order, places, reads_from, sessions
@@ -39,7 +40,7 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
         if budget.left > 0 and (tried := _decide(versions, guessed, level, budget)).order is not None:
             return tried
     why = f"it is open which writes {count(len(vague), 'read')} saw (first: {txns.event(vague.min())})"
-    return replace(found, reason=f"{why}; write each value once, or append to lists")
+    return replace(found, reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"))
 
 
 def _guessed(versions: Versions, place: Int64, budget: Budget) -> Reads:
@@ -76,7 +77,7 @@ def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Dec
     graph = Graph(nodes, known + later, budget)
     order = graph.sorted(hint)
     return Decision(
-        graph, len(known), order, reason=budget.spent if spent and order is not None else "", by_visibility=True
+        graph, len(known), order, reason=budget.spent if spent and order is not None else None, by_visibility=True
     )
 
 

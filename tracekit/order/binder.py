@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from tracekit.base.statements import Statement, Why
 from tracekit.errors import nearest
 from tracekit.order.conditions import (
     OPERATORS,
@@ -122,10 +123,8 @@ class Binder:
             sender, receiver = (self.process(FieldOf("", name, term.at)) for name in term.channel)
             chosen = self.trace.process[known.sends] == sender
             if bool((chosen & (known.receivers < 0)).any()):
-                reason = (
-                    reason
-                    or f"some messages of {term.channel[0]} never arrived, and do not say to whom they were sent (peer)"
-                )
+                why = f"some messages of {term.channel[0]} never arrived, and do not say to whom they were sent (peer)"
+                reason = reason or Statement(Why.FIELD_MISSING, why)
             chosen &= known.receivers == receiver
         amount = np.ones(len(known.sends), np.int64)
         if term.field is not None:

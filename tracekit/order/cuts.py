@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import Edges, HappensBefore
 from tracekit.trace.schema import Kind
@@ -294,21 +295,26 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
     within = gaps[order.program.index[gaps] < (cut.counts[trace.process[gaps]] if cut is not None else len(trace))]
     if len(within):
         gap = trace.event(int(within[0]))
-        return f"events before {gap} are not recorded (a gap in seq), and one may have received a message"
+        why = f"events before {gap} are not recorded (a gap in seq), and one may have received a message"
+        return Statement(Why.EVENTS_MISSING, why)
     taken = np.flatnonzero((trace.kind == Kind.RECEIVE) & (messages.send_of < 0) & inside)
     if len(taken) and len(gaps):
         receive, gap = trace.event(int(taken[0])), trace.event(int(gaps[0]))
-        return f"the message that {receive} received may have been sent before {gap}, where events are not recorded"
+        why = f"the message that {receive} received may have been sent before {gap}, where events are not recorded"
+        return Statement(Why.EVENTS_MISSING, why)
     unreceived = (trace.kind == Kind.SEND) & outside
     unreceived[messages.send_of[messages.send_of >= 0]] = False
     sent = np.flatnonzero(unreceived)
     if len(taken) and len(sent):
         receive, send = trace.event(int(taken[0])), trace.event(int(sent[0]))
-        return (
+        return Statement(
+            Why.ORDER_UNKNOWN,
             f"{receive} may have received the message that {send} sent: {len(taken):,} such receives and "
-            f"{len(sent):,} such sends could not be matched"
+            f"{len(sent):,} such sends could not be matched",
         )
     copies = messages.uncertain[inside[messages.uncertain]]
     again = messages.sends[outside[messages.sends]]
     copies = copies[isin(messages.identity[copies], messages.identity[again])]
-    return f"{trace.event(int(copies[0]))} may have received a later copy of its message" if len(copies) else ""
+    if not len(copies):
+        return ""
+    return Statement(Why.AMBIGUOUS, f"{trace.event(int(copies[0]))} may have received a later copy of its message")

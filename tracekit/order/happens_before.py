@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Rows, factorize, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Link, Statement
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Messages, Origin
@@ -34,6 +35,7 @@ from tracekit.trace.trace import Trace
 if TYPE_CHECKING:
     import networkx as nx
 
+SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
 CAUSAL = "causal (vector clock)"
 """Reason of an edge that was recovered from vectors."""
 CELLS = 1 << 28
@@ -174,21 +176,24 @@ class HappensBefore:
         return found
 
     @cached_property
-    def words(self) -> str:
+    def words(self) -> Statement:
         """What the order rests on: ``order: message ids``, ``order: vector clocks (541 causal edges, ...)``."""
+        return Statement(Assumed.ORDER, f"order: {self._describe_edges()}")
+
+    def _describe_edges(self) -> str:
         if self.recovered is not None:
-            return f"order: {self.recovered.words}"
+            return self.recovered.words
         doubtful = self.messages.doubtful
         if not len(self.receives):
             why = "no message has both a recorded send and a recorded receipt"
             if doubtful:
                 why = f"{count(doubtful, 'message event')} could not be matched: earlier ones may be missing"
-            return f"order: within processes only ({why})"
+            return f"within processes only ({why})"
         if self.messages.identified:
             unknown = int(np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0)))
-            return "order: message ids" + (f" ({unknown:,} receives have no recorded send)" if unknown else "")
+            return "message ids" + (f" ({unknown:,} receives have no recorded send)" if unknown else "")
         left_out = f"; {doubtful:,} left out, because others before them may be missing" if doubtful else ""
-        return f"order: k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
+        return f"k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
 
     @cached_property
     def _sources(self) -> tuple[Rows, Rows]:
@@ -377,7 +382,7 @@ class HappensBefore:
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
-            return "same process" if self.trace.process[first] == self.trace.process[second] else "happens before"
+            return SAME_PROCESS if self.trace.process[first] == self.trace.process[second] else "happens before"
         if bool(self.precedes(second, first)):
             return "after"
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
@@ -392,8 +397,10 @@ class HappensBefore:
 
     def _edge_reason(self, receive: int) -> str:
         if self.origin is Origin.DECLARED:
-            return f"message {self.messages.name(receive)}"
-        return "message matched by its place on the channel" if self.origin is Origin.MATCHED else CAUSAL
+            return Statement(Link.MESSAGE, f"message {self.messages.name(receive)}")
+        if self.origin is Origin.MATCHED:
+            return Statement(Link.MESSAGE, "message matched by its place on the channel")
+        return CAUSAL
 
     @property
     def cycle(self) -> Rows:
@@ -436,5 +443,5 @@ class HappensBefore:
             graph.add_edges_from((names[a], names[b], {"reason": "same process"}) for a, b in pairwise(rows))
         edges = self.edges()
         for send, receive in zip(edges.sources.tolist(), edges.targets.tolist(), strict=True):
-            graph.add_edge(names[send], names[receive], reason=self._edge_reason(receive))
+            graph.add_edge(names[send], names[receive], reason=str(self._edge_reason(receive)))
         return graph

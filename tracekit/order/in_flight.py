@@ -6,6 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, Origin
 from tracekit.trace.schema import Kind
@@ -70,16 +71,19 @@ def _doubt(order: HappensBefore, messages: Messages) -> str:
     kind = order.trace.kind
     ends = (kind == Kind.SEND) | (kind == Kind.RECEIVE)
     if order.recovered is not None:
-        return "messages in flight cannot be counted without message ids" if ends.any() else ""
+        why = "messages in flight cannot be counted without message ids"
+        return Statement(Why.FIELD_MISSING, why) if ends.any() else ""
     if len(messages.ambiguous):
         first = order.trace.event(int(messages.ambiguous[0]))
         count = len(messages.ambiguous)
-        return f"{count:,} receives have a message id that several processes sent (first: {first})"
+        return Statement(
+            Why.AMBIGUOUS, f"{count:,} receives have a message id that several processes sent (first: {first})"
+        )
     if messages.origin is Origin.DECLARED:
         nameless = np.flatnonzero(ends & (messages.identity < 0))
     else:
         nameless = np.flatnonzero((kind == Kind.RECEIVE) & (messages.send_of < 0))
     if len(nameless):
         first = order.trace.event(int(nameless[0]))
-        return f"{len(nameless):,} sends or receives have no message id (first: {first})"
+        return Statement(Why.FIELD_MISSING, f"{len(nameless):,} sends or receives have no message id (first: {first})")
     return ""

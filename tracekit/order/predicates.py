@@ -18,6 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.binder import Binder
 from tracekit.order.conditions import Condition, Some, Sum, changes, doubt
@@ -208,7 +209,7 @@ def extremes(
     return found[0], found[1]
 
 
-EMPTY = "no consistent cut lies in the window"
+EMPTY = Statement(Why.NOTHING_EXAMINED, "no consistent cut lies in the window")
 
 
 def _possibly(scope: Scope, condition: Condition) -> Detection:
@@ -242,7 +243,7 @@ def _conjunctive(scope: Scope, condition: Condition, found: list[Conjunction]) -
         return Detection(None, method, reason=steps)
     for i, conjunction in enumerate(found):
         if i and time.monotonic() > scope.ends:
-            return Detection(None, method, reason=f"time ran out after {i:,} of {len(found):,} conjunctions")
+            return Detection(None, method, reason=_out_of_time(i, len(found)))
         if steps is None:
             cut = earliest(scope.order, _inside(scope, conjunction))
             cut = None if cut is None else Cut(scope.order, np.maximum(cut.counts, scope.low.counts))
@@ -313,8 +314,7 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
     # What every observation passes through for one disjunct, it passes through for all; the converse is not true.
     for i, conjunction in enumerate(found or ()):
         if i and time.monotonic() > scope.ends:
-            reason = f"time ran out after {i:,} of {len(found or ()):,} conjunctions"
-            return Detection(None, method, reason=reason)
+            return Detection(None, method, reason=_out_of_time(i, len(found or ())))
         if whole:
             cut = unavoidable(scope.order, conjunction)
         elif isinstance(steps, str) or steps is None:
@@ -345,9 +345,14 @@ def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
     return replace(no, answer=None, reason=_doubt(scope.high)) if len(scope.high.doubtful) else no
 
 
-def _doubt(cut: Cut) -> str:
+def _out_of_time(done: int, total: int) -> Statement:
+    return Statement(Why.BUDGET, f"time ran out after {done:,} of {total:,} conjunctions")
+
+
+def _doubt(cut: Cut) -> Statement:
     name = cut.order.trace.event(int(cut.doubtful[0]))
-    return f"what happened before {len(cut.doubtful):,} events is not known (first: {name})"
+    why = f"what happened before {len(cut.doubtful):,} events is not known (first: {name})"
+    return Statement(Why.ORDER_UNKNOWN, why)
 
 
 @immutable

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.order.cuts import Cut
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.synchronised import CHUNK, Synchronised
@@ -106,7 +107,7 @@ class Scope:
         last: Int64 = rows[self.order.trace.kind[rows] != Kind.FAULT]
         return last
 
-    def steps(self, changes: Mapping[int, NDArray[np.bool_]]) -> Steps | str:
+    def steps(self, changes: Mapping[int, NDArray[np.bool_]]) -> Steps | Statement:
         """The events after which something changed, with the order among them; or why they are too many.
 
         changes: per process, which states differ from the one before. O(k p) for k events; with clocks O(k p^2).
@@ -119,9 +120,10 @@ class Scope:
             rows.append(self.order.program.of_process(p)[at - 1])
         every = np.concatenate(rows)
         if len(every) * processes > CELLS:
-            return (
+            return Statement(
+                Why.MEMORY,
                 f"{len(every):,} events of {processes:,} processes change the expression, more than "
-                f"{CELLS // processes:,}; try a window"
+                f"{CELLS // processes:,}; try a window",
             )
         needs = np.empty((len(every), processes), np.int32)
         for begin in range(0, len(every), CHUNK):

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
+from tracekit.base.statements import Statement, Why
 from tracekit.order.conditions import Condition
 from tracekit.order.cuts import Counts, Cut
 from tracekit.order.scope import Steps
@@ -110,7 +111,8 @@ class Lattice:
 
     def _give_up(self, why: str, size: int) -> None:
         total = len(self.steps.rows)
-        self.overdrawn = (
+        self.overdrawn = Statement(
+            Why.BUDGET,
             f"{why}, which hold up to {size:,} of the {total:,} events that change the expression; try fewer processes "
-            "in it, or a window"
+            "in it, or a window",
         )

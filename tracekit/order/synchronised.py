@@ -14,6 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.order.happens_before import HappensBefore
 from tracekit.trace.schema import NEMESIS
 
@@ -71,7 +72,7 @@ class Synchronised:
                 np.maximum(latest, np.where(held > 0, times[np.maximum(held, 1) - 1], NEVER), out=latest)
         return latest
 
-    def contradiction(self) -> str:
+    def contradiction(self) -> Statement | None:
         """Where readings contradict happens-before by more than the skew; empty: nowhere. O(receives p log n)."""
         order = self.order
         for begin in range(0, len(order.receives), CHUNK):
@@ -85,9 +86,9 @@ class Synchronised:
                 if len(wrong):
                     row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
                     return self._told(row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]]))
-        return ""
+        return None
 
-    def _told(self, row: int, latest: int, shown: int) -> str:
+    def _told(self, row: int, latest: int, shown: int) -> Statement:
         """One contradiction in words."""
         frontier = self.order.frontiers(row)[0]
         event = self.order.trace.event
@@ -95,14 +96,15 @@ class Synchronised:
             held = int(np.searchsorted(self.places[p], frontier[p]))
             if held and times[held - 1] == latest:
                 earlier = event(int(self.order.program.of_process(p)[self.places[p][held - 1]]))
-                return (
+                return Statement(
+                    Why.CLOCKS_DIFFER,
                     f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} ms: {earlier} happened "
-                    f"before {event(row)}, and its clock shows {(latest - shown) / 1e6:g} ms more"
+                    f"before {event(row)}, and its clock shows {(latest - shown) / 1e6:g} ms more",
                 )
         raise AssertionError("the latest reading is one of these")
 
 
-def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | str:
+def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     """Both orders together; or why they cannot be. O(n + receives p log n).
 
     The column is ``true_time_ns`` for a skew of 0 where it was recorded, else ``time_ns``. Events without a reading are
@@ -112,10 +114,10 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | str:
     clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"
     column = trace.get(clock)
     if column is None or column.values.dtype != np.int64:
-        return f"the trace has no clock readings ({clock})"
+        return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
     readings = column.values[column.present]
     if not 0 <= skew_ns < FARTHEST or bool(((readings >= FARTHEST) | (readings <= -FARTHEST)).any()):
-        return f"readings of {clock} and the skew must be below 2^62 ns"
+        return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
     places, times = [], []
     for p, name in enumerate(trace.processes):
         rows = order.program.of_process(p)[: 0 if name == NEMESIS else None]
@@ -123,7 +125,8 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | str:
         time = column.values[rows[place]]
         back = np.flatnonzero(time[1:] < time[:-1])
         if len(back):
-            return f"{clock} goes back at {trace.event(int(rows[place[back[0] + 1]]))}, {_times(len(back))} at {name}"
+            event = trace.event(int(rows[place[back[0] + 1]]))
+            return Statement(Why.CONTRADICTORY, f"{clock} goes back at {event}, {_times(len(back))} at {name}")
         places.append(place)
         times.append(time)
     both = Synchronised(order, clock, skew_ns, tuple(places), tuple(times))

@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.conditions import OPERATORS, Levels, Sum, changed
 from tracekit.order.cuts import Cut
@@ -92,7 +93,7 @@ class _Network:
         assert cut.consistent, "a closure is a consistent cut"
         return cut
 
-    def closure(self) -> NDArray[np.bool_] | str:
+    def closure(self) -> NDArray[np.bool_] | Statement:
         """Shape of `weights`: which events a cut of largest weight holds."""
         if self._paid():
             return np.zeros(len(self.weights), np.bool_)
@@ -102,7 +103,8 @@ class _Network:
         first = np.zeros(len(self.weights), np.int8)
         nodes = kernels("cuts", work=len(self.weights)).condense(self.weights, requires, required, self.starts, first)
         if nodes > NODES:
-            return f"{nodes:,} groups of events decide the total, more than {NODES:,}; try a window"
+            why = f"{nodes:,} groups of events decide the total, more than {NODES:,}; try a window"
+            return Statement(Why.UNSUPPORTED, why)
         seen = np.concatenate([[0], np.cumsum(first, dtype=np.int64)])
         node = seen[1:] - 1
         node[seen[1:] == np.repeat(seen[self.starts[:-1]], np.diff(self.starts))] = -1  # held in any case
@@ -131,7 +133,7 @@ class _Network:
         return bool((share <= np.maximum(-self.weights, 0)).all())
 
 
-def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDArray[np.bool_] | str:
+def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDArray[np.bool_] | Statement:
     """The nodes of a closure of largest weight: with each target its source, -1 for one that is in all of them.
 
     What is gained flows to what is lost along the edges, as much as can; a closure of largest weight is what is still
@@ -140,7 +142,8 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     count = len(weights)
     supply, demand = np.maximum(weights, 0), np.maximum(-weights, 0)
     if sum(supply.tolist()) > UNBOUNDED:
-        return "the numbers to be added are too large for the minimum cut (together over 2^62)"
+        why = "the numbers to be added are too large for the minimum cut (together over 2^62)"
+        return Statement(Why.UNSUPPORTED, why)
     apart = (sources >= 0) & (sources != targets)
     arcs = unique(targets[apart] * count + sources[apart])
     tails, heads = arcs // count, arcs % count
@@ -158,7 +161,8 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
         cursor, done = starts[:-1].copy(), False
         while not done:
             if time.monotonic() > ends:
-                return f"time ran out before all {count:,} groups of events were examined; try a window"
+                why = f"time ran out before all {count:,} groups of events were examined; try a window"
+                return Statement(Why.BUDGET, why)
             done = loops.blocking_flow(starts, heads, twin, room, supply, demand, level, cursor, steps)
     reached: NDArray[np.bool_] = level != loops.UNREACHED
     return reached
@@ -180,7 +184,7 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
     return _Network(scope, weights, starts, places[0], places[1])
 
 
-def _of_steps(scope: Scope, levels: Levels) -> _Network | str:
+def _of_steps(scope: Scope, levels: Levels) -> _Network | Statement:
     """The events that change the total, with what each needs of others and its predecessor does not."""
     steps = scope.steps({p: changed(level) for p, level in levels.items()})
     if isinstance(steps, str):
@@ -203,7 +207,7 @@ def _weights(steps: Steps, levels: Levels) -> Int64:
     return np.concatenate([none, *added])
 
 
-def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | str | None:
+def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statement | None:
     """A cut with exactly the number that a total is compared with, on a way from one cut to another, event by event.
 
     The way goes from the first cut back to what both hold, and from there to the second. Where no event changes the

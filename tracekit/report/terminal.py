@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from itertools import groupby
 
 from tracekit.base.words import clean, count, wrapped
-from tracekit.consistency.ladder import RELATED, implied
+from tracekit.consistency.ladder import RELATED, any_violated, implied
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
@@ -192,7 +192,7 @@ def measured(result: Result, width: int = WIDTH, verbose: bool = False) -> list[
     asked for."""
     facts = [(c.check.partition(".")[0], c.remark) for c in result.checks if c.remark]
     rungs = [c.check.partition(".")[0] for c in result.checks if c.check in RELATED]
-    if " fail" in result.ladder and rungs != ["isolation"]:  # a single level is the required one, and told above
+    if any_violated(result.checks) and rungs != ["isolation"]:  # a single level is the required one, and told above
         facts.append(("isolation" if "isolation" in rungs else "consistency", result.ladder))
     facts += _undecided(result.checks, verbose, width)
     for c in result.checks:

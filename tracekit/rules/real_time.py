@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.order.real_time import MAX_READING, Basis, Clocks, compare_clocks
 from tracekit.order.skew import UNDECLARED, Skew
@@ -50,13 +51,14 @@ class RealTime:
             self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
             differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
         self._moment: Int64 | None = self.reading if self.clock else None
-        self.total, self.text = self.clock == "true_time_ns", differ or "happens-before only"
+        self.total, text = self.clock == "true_time_ns", differ or "happens-before only"
         if timeline.one_recorder:
-            self._moment, self.total, self.text = timeline.numbers("index"), True, "index (one recorder)"
+            self._moment, self.total, text = timeline.numbers("index"), True, "index (one recorder)"
         elif self.total:
-            self.text = "the simulator's clock"
+            text = "the simulator's clock"
         elif in_file_order and not self.clock:
-            self._moment, self.total, self.text = timeline.rows, True, "file order (assumed: one recorder)"
+            self._moment, self.total, text = timeline.rows, True, "file order (assumed: one recorder)"
+        self.text = Statement(Assumed.REAL_TIME, text)
 
     def before(self, first: Int64, second: Int64) -> Bool:
         """Whether events certainly came before others, pair by pair. O(1) a pair."""

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.consistency.causal.arbitration import arbitrated
 from tracekit.consistency.causal.certificate import Lists, order_of_writes, views, writes_in
 from tracekit.consistency.causal.order import ALL, NOBODY, SESSIONS, CausalOrder, Chains, causal_order_of, chains_of
@@ -183,7 +184,8 @@ def _one_by_one(
         elif found.lists is not None and len(chains.nodes) <= CERTIFIED:
             lists[chain] = found.lists
     names = ", ".join(chains.client(chain) for chain in left[:5])
-    reasons = (f"the budget ended before the order of {len(left)} sessions was complete ({names})",) if left else ()
+    why = f"the budget ended before the order of {len(left)} sessions was complete ({names})"
+    reasons = (Statement(Why.BUDGET, why),) if left else ()
     tried = (f"--budget {max(10 * options.budget_s, 600):g}s",) if left else ()
     shown = None if broken or left else certificate(lists)
     return Found(broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown)

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, Int64, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
 from tracekit.history.sessions import INITIAL
@@ -26,7 +27,7 @@ MOST_BYTES = 4 << 30
 BLOCK = 1 << 16
 """Operations whose recorded past is looked up at a time."""
 
-SESSIONS = "causality: sessions and reads"
+SESSIONS = Statement(Assumed.ORDER, "causality: sessions and reads")
 
 ALL, NOBODY = causal.ALL, causal.NOBODY
 
@@ -152,14 +153,15 @@ class Chains:
         reads = np.flatnonzero(self.nodes[:, 2] >= 0)
         return Edges.of(self.nodes[reads, 2], reads, Tie.READ_FROM)
 
-    def too_large(self) -> str:
+    def too_large(self) -> Statement | None:
         """Why the clocks would not fit into memory; empty where they do."""
         size = 4 * self.slots * self.count
         if size <= MOST_BYTES:
-            return ""
-        return (
+            return None
+        why = (
             f"the clocks of {self.slots:,} operations of {self.count:,} sessions need {size / 2**30:.0f} GiB of memory"
         )
+        return Statement(Why.MEMORY, why)
 
 
 def chains_of(execution: Execution) -> Chains:
@@ -238,8 +240,8 @@ class CausalOrder:
     clocks: Int32
     cursor: Int32
     waits: Int32
-    words: str
-    doubt: str = ""
+    words: Statement
+    doubt: Statement | None = None
 
     @property
     def cyclic(self) -> bool:
@@ -271,7 +273,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
     """
     causality = execution.options.causality
     chains = execution.derive(chains_of)
-    words, doubt = SESSIONS, ""
+    words, doubt = SESSIONS, None
     extra = chains.branches
     if causality != "sessions":
         found, doubt = _recorded(execution, chains)
@@ -280,7 +282,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
         chains = chains_with_clocks(chains.history, clocked)
         extra = chains.branches + found
         what = "sessions, reads and recorded messages" if causality == "both" else "recorded messages alone"
-        words = f"causality: {what} ({len(found)} edges between sessions)"
+        words = Statement(Assumed.ORDER, f"causality: {what} ({len(found)} edges between sessions)")
     reader = NOBODY if causality == "messages" else ALL
     heads, linked = lists(extra, len(chains.nodes))
     clocks = np.empty((chains.slots, chains.count), np.int32)
@@ -305,7 +307,7 @@ def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
     return heads, linked
 
 
-def _recorded(execution: Execution, chains: Chains) -> tuple[Edges, str]:
+def _recorded(execution: Execution, chains: Chains) -> tuple[Edges, Statement | None]:
     """Edges from operations that had completed to those whose invocation their completion happens before.
 
     Of each session the last operation that had completed is enough, and only where it is a later one than for the
@@ -339,9 +341,8 @@ def _recorded(execution: Execution, chains: Chains) -> tuple[Edges, str]:
             starts.append(start[grown])
             ends.append(end_node[grown])
     unordered = len(hb.unordered)
-    doubt = (
-        f"what precedes {unordered} events is not known, so causality may be larger than recorded" if unordered else ""
-    )
+    why = f"what precedes {unordered} events is not known, so causality may be larger than recorded"
+    doubt = Statement(Why.ORDER_UNKNOWN, why) if unordered else None
     if not starts:
         return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), Tie.MESSAGE), doubt
     return Edges.of(np.concatenate(starts), np.concatenate(ends), Tie.MESSAGE), doubt

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.consistency.causal.certificate import omitted
 from tracekit.consistency.causal.order import ALL, Chains, chains_with_clocks
@@ -42,7 +43,7 @@ def sequential(history: SessionHistory, options: Options) -> Found:
     method = f"orders that must hold; then {'a search' if outcome.states else 'one order, without going back'}"
     if outcome.found and _torn(chains, outcome):
         why = "in the order that was found, other writes come between what a compare-and-set read and what it wrote"
-        return Found(reasons=(why,), method=method)
+        return Found(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
     if outcome.found:
         return Found(method=method, certificate=_certificate(chains, outcome))
     if outcome.exhausted:
@@ -86,13 +87,14 @@ def _exhausted(chains: Chains, outcome: Outcome) -> Violation:
     return history.violation("no-sequential-order", text, last, others, (), facts)
 
 
-def _given_up(chains: Chains, outcome: Outcome) -> str:
+def _given_up(chains: Chains, outcome: Outcome) -> Statement:
     """``the budget ended after 5 states of 90 operations of 3 sessions at 2 keys: ...``"""
     history, sessions = chains.history, chains.history.sessions
     sizes = listed([count(len(sessions), "operation"), count(sessions.count, "client"),
                     count(len(sessions.names), "key")])  # fmt: skip
     waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:SHOWN]])
-    return (
+    assert outcome.reason is not None, "the search gave up"
+    return outcome.reason.reworded(
         f"{outcome.reason} after {outcome.steps:,} steps ({sizes}): the longest order found has "
         f"{count(outcome.longest, 'operation')}; none of these can come next: {waiting}"
     )
@@ -109,7 +111,7 @@ def _stopped(chains: Chains, outcome: Outcome) -> list[dict[str, Any]]:
 
 def _advice(history: SessionHistory, outcome: Outcome, options: Options) -> tuple[str, ...]:
     tried = []
-    if "budget" in outcome.reason:
+    if outcome.reason is not None and outcome.reason.code is Why.BUDGET:
         tried.append(f"--check consistency.sequential --budget {max(10 * options.budget_s, 600):g}s")
     if history.ambiguity:
         tried.append(DISTINCT)

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, factorize, isin, order_by
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
 from tracekit.consistency.causal.order import Chains
 from tracekit.consistency.causal.saturation import Saturated
 from tracekit.execution import Budget
@@ -53,7 +54,7 @@ class Outcome:
     stopped: tuple[int, ...] = ()
     states: int = 0
     steps: int = 0
-    reason: str = ""
+    reason: Statement | None = None
 
 
 def steps_of(chains: Chains) -> Int32:
@@ -89,9 +90,9 @@ def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
         if ended == interleaving.EXCLUDED:
             return state.outcome(exhausted=True)
         if ended == interleaving.FULL:
-            return state.outcome(reason="the memory for excluded states is full")
+            return state.outcome(reason=Statement(Why.MEMORY, "the memory for excluded states is full"))
         if budget.left < 0:
-            return state.outcome(reason="the budget ended")
+            return state.outcome(reason=Statement(Why.BUDGET, "the budget ended"))
     raise AssertionError("turns never end")
 
 
@@ -167,7 +168,7 @@ class Search:
         self.states, self.table = more, np.full(slots, -1, np.int32)
         self.kernels.enter(self.states, count, self.table)
 
-    def outcome(self, found: bool = False, exhausted: bool = False, reason: str = "") -> Outcome:
+    def outcome(self, found: bool = False, exhausted: bool = False, reason: Statement | None = None) -> Outcome:
         """What came of it."""
         ends = self.chains.starts[1:]
         return Outcome(

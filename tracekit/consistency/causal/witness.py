@@ -9,22 +9,23 @@ import numpy as np
 
 from tracekit.base.arrays import Int32, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Link, Statement
 from tracekit.base.words import listed
 from tracekit.consistency.causal.order import Chains, Edges, Tie
-from tracekit.consistency.history import READS_FROM, SAME_PROCESS
+from tracekit.consistency.history import READS_FROM
+from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
 SEEDS = 20
 """Nodes of a cycle from which a shorter one is looked for."""
 
-REPLACED = " saw it replace that"
-"""Behind the name of a client: why one write of a key comes after another."""
+BY_MESSAGE = Statement(Link.MESSAGE, "message")
 
 MOST_EVENTS = 30
 """Operations that a witness may show; what they do not explain is still named by its edge."""
 
 
-Step = tuple[int, int, str]
+Step = tuple[int, int, Statement]
 """Two nodes, and why the first comes before the second."""
 
 
@@ -115,21 +116,21 @@ class Story:
         of = self.chains.operation  # a compare-and-set is two nodes
         steps = [step for step in self._closed(cycle) if of[step[0]] != of[step[1]]]
         # That a read returned what its write wrote needs no words where there are others.
-        said = [self._said(step) for step in steps if step[2] != READS_FROM] or [self._said(step) for step in steps]
+        essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
+        said = [self._said(step) for step in essential]
         more = [f"{len(said) - 4} more such steps"] if len(said) > 4 else []
         return self.told(anomaly, f"{listed(said[:4] + more)}: {why}.", steps, self._needed(cycle), cycle)
 
     def _said(self, step: Step) -> str:
         """One step as a clause: ``s1 saw 2 replace 1 in x``, ``s2 read 2 from x before it wrote 3 to y``."""
         history, of, (start, end, reason) = self.chains.history, self.chains.operation, step
-        if reason == SAME_PROCESS:
+        if reason.code is Link.PROGRAM_ORDER:
             return f"{history.did(of[start])} before it {history.does(of[end], past=True)}"
-        if reason.endswith(REPLACED):
-            who, first, second = reason.removesuffix(REPLACED), history.value(of[start]), history.value(of[end])
+        if reason.code is Link.OVERWRITES:
+            who, first, second = reason.facts["reader"], history.value(of[start]), history.value(of[end])
             return f"{who} saw {second} replace {first} in {history.place(of[end])}"
-        return (
-            f"{history.name(of[end])} {'returned' if reason == READS_FROM else 'came after'} {history.name(of[start])}"
-        )
+        verb = "returned" if reason.code is Link.READS_FROM else "came after"
+        return f"{history.name(of[end])} {verb} {history.name(of[start])}"
 
     def pair(self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Step] = ()) -> Violation:
         """Nodes of which the first of each pair comes before the second, and what else ties nodes together."""
@@ -193,9 +194,9 @@ class Story:
     def _tie(self, e: int) -> Step:
         start, end, tie = int(self.edges.start[e]), int(self.edges.end[e]), Tie(self.edges.tie[e])
         if tie >= Tie.CONFLICT:
-            read = self.edges.read[e]
-            return start, end, f"{self.chains.history.who(self.chains.operation[read])}{REPLACED}"
-        reasons = {Tie.SESSION: SAME_PROCESS, Tie.READ_FROM: READS_FROM, Tie.MESSAGE: "message"}
+            reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
+            return start, end, Statement(Link.OVERWRITES, f"{reader} saw it replace that", reader=reader)
+        reasons = {Tie.SESSION: SAME_PROCESS, Tie.READ_FROM: READS_FROM, Tie.MESSAGE: BY_MESSAGE}
         return start, end, reasons[tie]
 
     def _needed(self, edges: Sequence[int]) -> list[Step]:

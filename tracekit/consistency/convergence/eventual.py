@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.convergence.final_reads import SETTLE, FinalReads, final_reads, replicas_there
 from tracekit.consistency.doubts import client_check
@@ -35,10 +36,12 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     real_time = execution.operations.real_time
     skew = real_time.skew_ns
     if skew is None:
-        return CheckResult(reasons=(f"{real_time.text}: which reads came after the last write is not known",))
+        why = f"{real_time.text}: which reads came after the last write is not known"
+        return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
     if settle is not None and real_time.column not in CLOCKS:
-        return CheckResult(reasons=(f"{SETTLE} is declared, and real time is no clock: {real_time.text}",))
+        why = f"{SETTLE} is declared, and real time is no clock: {real_time.text}"
+        return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
     final = final_reads(history, settle or 0, skew)
     sure = final if settle is not None else final.latest().at_rest()
     final = final if settle is not None else final.latest()
@@ -64,57 +67,62 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     )
 
 
-def _undeclared(disagreeing: list[int]) -> str:
+def _undeclared(disagreeing: list[int]) -> Statement:
     seen = (
         f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} differ so far"
         if disagreeing
         else ""
     )
-    return f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}"
+    return Statement(Why.NOT_SETTLED, f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}")
 
 
-def _unclear(history: SessionHistory, final: FinalReads) -> list[str]:
+def _unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
     """Operations that may have changed anything."""
     if not len(final.unclear):
         return []
     first = history.execution.trace.event(int(history.operations.row[final.unclear[0]]))
-    return [f"{len(final.unclear)} operations cannot be told apart (first: {first}): their keys are not judged"]
+    why = f"{len(final.unclear)} operations cannot be told apart (first: {first}): their keys are not judged"
+    return [Statement(Why.AMBIGUOUS, why)]
 
 
-def _unheard(history: SessionHistory, final: FinalReads) -> list[str]:
+def _unheard(history: SessionHistory, final: FinalReads) -> list[Statement]:
     """Keys at which too few replicas were read from in the end."""
     heard = final.heard()
     if not final.judged.any():
-        return ["no key was written by operations that can be judged"]
+        return [Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be judged")]
     wanted = min(2, replicas_there(history))
     few = np.flatnonzero(final.judged & (heard < wanted))
     if not len(few):
         return []
     some = history.key_name(int(few[0]))
     readers = "a replica" if wanted == 1 else "two replicas"
-    return [f"{len(few)} of {int(final.judged.sum())} written keys have no final reads of {readers} (first: {some})"]
+    why = f"{len(few)} of {int(final.judged.sum())} written keys have no final reads of {readers} (first: {some})"
+    return [Statement(Why.NOT_SETTLED, why)]
 
 
-def _restless(history: SessionHistory, differing: list[int], sure: list[int]) -> list[str]:
+def _restless(history: SessionHistory, differing: list[int], sure: list[int]) -> list[Statement]:
     """Keys at which replicas differed in reads made while other keys were still written."""
     unsure = sorted(set(differing) - set(sure))
     if not unsure:
         return []
     first = history.key_name(unsure[0])
     seen = f"{count(len(unsure), 'key')} had different values when last read (first: {first})"
-    return [f"{seen}, but other keys were still being written then"]
+    return [Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written then")]
 
 
-def _what_is_rest(settle: int | None) -> str:
+def _what_is_rest(settle: int | None) -> Statement:
     if settle is None:
-        return "quiescence: nothing moved any more when each replica was read last (declared)"
-    return f"quiescence: replicas agree within {duration(settle)} of the last write (declared)"
+        return Statement(
+            Assumed.FAULTS, "quiescence: nothing moved any more when each replica was read last (declared)"
+        )
+    text = f"quiescence: replicas agree within {duration(settle)} of the last write (declared)"
+    return Statement(Assumed.FAULTS, text)
 
 
-def _who_is_a_replica(execution: Execution) -> str:
+def _who_is_a_replica(execution: Execution) -> Statement:
     if "replica.server" in execution.trace:
-        return "replicas: as recorded (replica.server)"
-    return "replicas: each client stands for one (assumed)"
+        return Statement(Assumed.SESSIONS, "replicas: as recorded (replica.server)")
+    return Statement(Assumed.SESSIONS, "replicas: each client stands for one (assumed)")
 
 
 def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:

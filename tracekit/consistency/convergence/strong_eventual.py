@@ -6,10 +6,12 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.gaps import Gaps
 from tracekit.rules.rule import Finding, one, rule
 from tracekit.rules.timeline import Timeline, splitmix64
 from tracekit.trace.schema import Kind
@@ -56,7 +58,7 @@ class Replicas(Timeline):
         added = np.zeros(len(places), np.int64)
         added[self.deliveries.at] = drawn[self.deliveries.update]
         total = np.append(0, np.cumsum(added))
-        late = [name for name, c in self.trace.run.coverage.items() if not c.get("start", True)]
+        late = execution.derive(Gaps).late_starts
         unknown = isin(
             self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
         )
@@ -107,7 +109,9 @@ def strong_eventual(replicas: Replicas) -> Finding:
 
     sizes = np.diff(replicas.states.per("delivered").bounds)
     compared = int(sizes[sizes > 1].sum())
-    alone = "no two of the recorded states had the same updates delivered, so nothing was compared"
+    alone = Statement(
+        Why.NOTHING_EXAMINED, "no two of the recorded states had the same updates delivered, so nothing was compared"
+    )
     return one(
         "digest", per=("delivered",), of=replicas.states, describe=describe, examined=compared,
         undecided=replicas.unclear, why="its digest, or an update that was delivered before, is not recorded",

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from tracekit.base.arrays import isin, order_by
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.history import ANSWERING, history_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
@@ -32,10 +33,11 @@ def judged(execution: Execution, options: Options, judge: CheckFunction) -> Chec
         return shortest
     longest = judge(_with_starts(execution, longest=True), options)
     if longest.violations_total:
-        return replace(longest, rests_on=(*longest.rests_on, "each client makes one call at a time (assumed)"))
+        sequential = Statement(Assumed.SESSIONS, "each client makes one call at a time (assumed)")
+        return replace(longest, rests_on=(*longest.rests_on, sequential))
     first = shortest.violations[0]
-    finding = first.summary.partition(" If the clients")[0]
-    why = f"{finding} But no invocation is recorded, and a slow call may explain it."
+    finding = first.summary.facts["without_skew"] if isinstance(first.summary, Statement) else first.summary
+    why = Statement(Why.EVENTS_MISSING, f"{finding} But no invocation is recorded, and a slow call may explain it.")
     return replace(longest, certificate=None, reasons=(why, *longest.reasons), suspected=(first,), tried=STEPS)
 
 

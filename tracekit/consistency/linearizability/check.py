@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -9,18 +10,19 @@ import numpy as np
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.cells import Cells, cells_of, of_keys
 from tracekit.consistency.doubts import client_check, doubts_of
 from tracekit.consistency.durability import converging
 from tracekit.consistency.findings import CERTIFIED, Findings, Undecided
-from tracekit.consistency.history import GIVE_SKEW, history_of
+from tracekit.consistency.history import GIVE_SKEW, NO_RESPONSE, history_of
 from tracekit.consistency.linearizability import answers_only, readings, skewed
 from tracekit.consistency.linearizability.picture import operations_around
 from tracekit.consistency.linearizability.readings import Judged
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import fitting_models, why_none
-from tracekit.history.operations import Outcome, out_of_turn
+from tracekit.history.operations import Outcome, TimeSource, out_of_turn
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.schema import Kind
 
@@ -55,7 +57,7 @@ def linearizable(execution: Execution, options: Options) -> CheckResult:
     operations = execution.operations
     if operations.real_time.column is None and _from_several_logs(execution):
         why = "the logs have no times, so nothing orders the calls in one against those in another"
-        return CheckResult(reasons=(why,), tried=answers_only.STEPS[1:])
+        return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=answers_only.STEPS[1:])
     if len(operations) and not (operations.invoke >= 0).any():
         return answers_only.judged(execution, options, _judge)
     return _judge(execution, options)
@@ -95,8 +97,8 @@ class _Unclear:
     """
 
     keys: Bool
-    reasons: tuple[str, ...]
-    excuses: tuple[tuple[str, Bool], ...]
+    reasons: tuple[Statement, ...]
+    excuses: tuple[tuple[Statement, Bool], ...]
 
 
 def _unclear(cells: Cells) -> _Unclear:
@@ -110,25 +112,25 @@ def _unclear(cells: Cells) -> _Unclear:
     if stepped.any():
         stepped &= out_of_turn(history.execution.trace, operations, skew)
     undecided, reasons, excuses = np.zeros(len(cells), np.bool_), [], []
-    for some, what, lost in (
-        (np.flatnonzero(stepped), early, False),
-        (np.flatnonzero(operations.doubtful), "whose answers cannot be told apart", False),
-        (actions.malformed, "that the model does not have, or whose values it cannot read", False),
-        (actions.lost, "whose invocation and value are not recorded", True),
+    for some, code, what in (
+        (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
+        (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, "whose answers cannot be told apart"),
+        (actions.malformed, Why.UNSUPPORTED, "that the model does not have, or whose values it cannot read"),
+        (actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"),
     ):
         if not len(some):
             continue
         keys = np.zeros(len(cells), np.bool_)
         keys[key[some]] = True
-        told = f"{count(len(some), 'operation')} {what}"
+        told, lost = f"{count(len(some), 'operation')} {what}", code is Why.EVENTS_MISSING
         if None in names and len(names) > 1 and keys[names.index(None)]:
-            excuses.append((f"{told} may be about any key", np.ones(len(cells), np.bool_)))
+            excuses.append((Statement(code, f"{told} may be about any key"), np.ones(len(cells), np.bool_)))
         elif lost:
-            excuses.append((f"{told} may explain it", keys))
+            excuses.append((Statement(code, f"{told} may explain it"), keys))
         if not lost:
             undecided |= keys
-            first = f"{history.event(some[0])}"
-            reasons.append(f"{int(keys.sum())} of {count(len(cells), 'key')} undecided: {told} (first: {first})")
+            share = f"{int(keys.sum())} of {count(len(cells), 'key')}"
+            reasons.append(Statement(code, f"{share} undecided: {told} (first: {history.event(some[0])})"))
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
 
 
@@ -138,12 +140,12 @@ def _result(judged: Judged, unclear: _Unclear, options: Options) -> CheckResult:
     reasons = [*unclear.reasons, *_unnumbered(cells, final), *judged.reasons]
     for why, keys in unclear.excuses:
         if excused := [key for key in final.broken if keys[key]]:
-            reasons.append(f"{cells.listed(excused)}: not linearizable as recorded, but {why}")
+            reasons.append(why.reworded(f"{cells.listed(excused)}: not linearizable as recorded, but {why}"))
             final = replace(final, broken={key: one for key, one in final.broken.items() if not keys[key]})
     reasons += [_why_undecided(cells, key, left) for key, left in list(final.undecided.items())[:LISTED]]
     answered = bool((operations.outcome != Outcome.INFO).any())
     if len(operations) and not answered and not reasons:
-        reasons.append("no operation was answered, so nothing says what the system did")
+        reasons.append(NO_RESPONSE)
     real_time = operations.real_time.text
     if operations.real_time.overridden:
         real_time = real_time.reworded(f"{real_time}, judged with a skew of {duration(skew or 0)}")
@@ -163,12 +165,13 @@ def _result(judged: Judged, unclear: _Unclear, options: Options) -> CheckResult:
     )
 
 
-def _unnumbered(cells: Cells, found: Findings) -> list[str]:
+def _unnumbered(cells: Cells, found: Findings) -> list[Statement]:
     """Why keys are not judged in the order of revisions, where the model has them asserted."""
     choice, (_, numbered) = cells.history.choice, found.methods["revisions"]
     if choice is None or not choice.revision_asserts or numbered == np.count_nonzero(cells.sizes):
         return []
-    return ["some keys are not judged in the order of revisions, which some of their operations lack"]
+    why = "some keys are not judged in the order of revisions, which some of their operations lack"
+    return [Statement(Why.FIELD_MISSING, why)]
 
 
 def _violations(judged: Judged, found: Findings, skew: int | None, options: Options) -> tuple[Violation, ...]:
@@ -180,12 +183,7 @@ def _violations(judged: Judged, found: Findings, skew: int | None, options: Opti
     ]:
         violation = broken.describe(patience)
         gap = {} if skew is None else skewed.excusing(judged.at(key), key, skew, patience)
-        enough, said = gap.get("linearizable_from_skew_ns"), ""
-        if gap and (skew or operations.real_time.assumed):
-            said = " Clock differences cannot explain it."
-            if enough is not None:
-                said = f" If the clients' clocks differ by {duration(enough)} or more, this may be no violation."
-        summary = violation.summary + ("" if "broken_with_skew_ns" in gap else said)
+        summary = _add_skew_note(violation.summary, gap, operations.real_time)
         moment = None
         if len(told) < PICTURED:
             # Not `breaks`: that may be a later operation than the one that the story blames.
@@ -196,12 +194,23 @@ def _violations(judged: Judged, found: Findings, skew: int | None, options: Opti
     return tuple(told)
 
 
-def _why_undecided(cells: Cells, key: int, left: Undecided) -> str:
+def _add_skew_note(summary: str, facts: Mapping[str, int | None], real_time: TimeSource) -> str:
+    """Appends whether clock skew could explain a violation. facts: from `skewed.excusing`."""
+    if "linearizable_from_skew_ns" not in facts or not (real_time.skew_ns or real_time.assumed):
+        return summary
+    enough = facts["linearizable_from_skew_ns"]
+    if enough is None:
+        return f"{summary} Clock differences cannot explain it."
+    note = f"If the clients' clocks differ by {duration(enough)} or more, this may be no violation."
+    return Statement(Why.CLOCKS_DIFFER, f"{summary} {note}", without_skew=summary)
+
+
+def _why_undecided(cells: Cells, key: int, left: Undecided) -> Statement:
     event = cells.history.event
     crashed = f", {left.crashed} of them never answered" if left.crashed else ""
     open_ = "1 operation is open" if left.open == 1 else f"{left.open} operations are open at once"
     before = "1 event before it has" if left.decided == 1 else f"{left.decided} events before them have"
-    return (
+    return left.reason.reworded(
         f"{cells.name(key)} is undecided: {open_} from {event(left.since)} to {event(left.at)}{crashed}; {before} an "
         f"order; {left.reason}"
     )
@@ -212,7 +221,7 @@ def _advice(cells: Cells, found: Findings, options: Options) -> tuple[str, ...]:
     if not undecided:
         return ()
     tried = []
-    if any("budget" in left.reason or "MiB" in left.reason for left in undecided):
+    if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
         tried.append(f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s")
     if any(left.crashed for left in undecided):
         tried.append("let clients retry or read back what was not answered: every open operation doubles the work")

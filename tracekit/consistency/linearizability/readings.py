@@ -12,6 +12,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.cells import (
     Cells,
     began_with,
@@ -30,12 +31,16 @@ from tracekit.consistency.linearizability.methods import judge
 from tracekit.consistency.linearizability.search import judge as search
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, Choice, parse_model
+from tracekit.history.models.choice import Chosen
 from tracekit.history.models.steps import States
 
 PATIENCE_S = 3.0
 """What may be spent on other beginnings of registers, as seconds of a budget."""
 
-ONLY_READS = "only reads are recorded, and they differ: who wrote is not known (--model NAME judges them all the same)"
+ONLY_READS = Statement(
+    Why.EVENTS_MISSING,
+    "only reads are recorded, and they differ: who wrote is not known (--model NAME judges them all the same)",
+)
 """Why nothing follows from reads alone, where nobody said what was read."""
 
 
@@ -51,8 +56,8 @@ class Judged:
 
     cells: Cells
     found: Findings
-    reasons: tuple[str, ...] = ()
-    assumes: tuple[str, ...] = ()
+    reasons: tuple[Statement, ...] = ()
+    assumes: tuple[Statement, ...] = ()
     others: tuple[tuple[Cells, Bool], ...] = ()
 
     def at(self, key: int) -> Cells:
@@ -82,17 +87,21 @@ def judged(cells: Cells, budget: Budget, began_late: bool) -> Judged:
         if keys.any():
             result, excused = result.read_as(replace(choice, initial="any"), keys, budget)
             if excused:
-                assumes, why = began_with(result.cells, result.others[-1][0].initial, excused)
-                result = replace(result, assumes=assumes, reasons=(*result.reasons, *([why] if why else [])))
+                statement = began_with(result.cells, result.others[-1][0].initial, excused)
+                if statement.code is Assumed.INITIAL_VALUE:
+                    result = replace(result, assumes=(statement,))
+                else:
+                    result = replace(result, reasons=(*result.reasons, statement))
     if result.found.broken and cells.history.only_read:
         return replace(result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS))
     weaker, keys = choice.model.weaker, isin(np.arange(len(cells)), list(result.found.broken))
-    if keys.any() and weaker and choice.origin == "inferred" and _consumers(cells) > 1:
-        result, excused = result.read_as(parse_model(weaker, origin="inferred"), keys, budget, only_excused=True)
+    if keys.any() and weaker and choice.origin is Chosen.INFERRED and _consumers(cells) > 1:
+        result, excused = result.read_as(parse_model(weaker, origin=Chosen.INFERRED), keys, budget, only_excused=True)
         if excused:
             name = choice.model.name
             why = f"what came out of {cells.listed(excused)} fits a {weaker}, but no {name}: say which it is,"
-            result = replace(result, reasons=(*result.reasons, f"{why} --model {weaker} or --model {name}"))
+            reason = Statement(Why.AMBIGUOUS, f"{why} --model {weaker} or --model {name}")
+            result = replace(result, reasons=(*result.reasons, reason))
     return result
 
 

@@ -19,12 +19,13 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.consistency.cells import Cells, alone, selected
 from tracekit.consistency.findings import CERTIFIED, Broken, Findings
-from tracekit.consistency.history import BEFORE, READS_FROM, SAME_PROCESS, Tie
+from tracekit.consistency.history import BEFORE, READS_FROM, Tie
 from tracekit.consistency.linearizability.search.sweep import previous
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import NEVER
 from tracekit.kernels.engine import kernels
+from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
 INITIAL = -(2**63)

@@ -14,6 +14,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by, unique
+from tracekit.base.statements import Link, Statement
 from tracekit.consistency.cells import Cells
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.history.models import ABSENT, ANY, COMPUTED
@@ -117,7 +118,7 @@ def _misread(cells: Cells, entry: int, last: int, state: int) -> Broken:
     history, operation = cells.history, cells.actions.operation[entry]
     was = cells.actions.values.text(state)
     text = f"{history.did(operation)}, but {history.place(operation)} was {was} in the order of revisions."
-    ties = () if last < 0 else ((last, entry, "has a later revision than that"),)
+    ties = () if last < 0 else ((last, entry, Statement(Link.REVISION, "has a later revision than that")),)
     return broken_by(cells, "against-revisions", text, {last, entry} - {-1}, breaks=entry, ties=ties)
 
 

@@ -54,7 +54,7 @@ def _turns(execution: Execution) -> NDArray[np.int64]:
     return np.stack([client, turn], axis=1)
 
 
-def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -> tuple[Findings, list[str]]:
+def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -> tuple[Findings, list[Statement]]:
     """What is left of findings by the clocks, where these may differ by a skew; and what it leaves open.
 
     skew: in nanoseconds; 0: the clocks are one; None: they differ without a bound.
@@ -75,16 +75,17 @@ def confirmed(cells: Cells, found: Findings, skew: int | None, budget: Budget) -
     excused = [key for key in found.broken if key not in again.broken and key not in again.undecided]
     reasons = []
     if tangled := [key for key in excused if unclear[key]]:
-        reasons.append(
+        why = (
             f"{cells.listed(tangled)}: not linearizable by the clocks, linearizable with a skew of {duration(skew)}, "
             "but some client has several calls open at once, and what order that leaves between its calls is not judged"
         )
+        reasons.append(Statement(Why.ORDER_UNKNOWN, why))
     by_skew = [cells.names[key] for key in excused if not unclear[key]]
     facts = {**found.facts, **({"linearizable_by_skew": by_skew} if by_skew else {})}
     return replace(found, facts=facts).instead(asked, again), reasons
 
 
-def _without_clocks(cells: Cells, found: Findings, budget: Budget) -> tuple[Findings, list[str]]:
+def _without_clocks(cells: Cells, found: Findings, budget: Budget) -> tuple[Findings, list[Statement]]:
     """Keeps the violations that program order or messages prove. No key can be shown to hold without the clocks."""
     share, proven = Budget(min(CLOCKLESS_BUDGET_S, budget.left)), dict[int, Broken]()
     if found.broken and len(cells.history.execution.happens_before.receives):

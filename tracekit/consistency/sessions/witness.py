@@ -5,9 +5,10 @@ from __future__ import annotations
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import listed
-from tracekit.consistency.history import READS_FROM, SAME_PROCESS, Tie
+from tracekit.consistency.history import READS_FROM, Tie
 from tracekit.consistency.session_history import SessionHistory
 from tracekit.consistency.sessions.order import Axiom, Constraints
+from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
 MOST_WRITES = 10

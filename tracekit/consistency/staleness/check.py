@@ -66,14 +66,15 @@ def _over(found: Staleness, versions: int | None, time_ns: int | None) -> Int64:
     return places[order_by(-found.versions[found.stale[places]], -found.behind_ns[places], places)]
 
 
-def _doubts(found: Staleness, bounds: Any) -> tuple[str, ...]:
+def _doubts(found: Staleness, bounds: Any) -> tuple[Statement, ...]:
     """Why nothing can be said of some reads' time."""
     if TIME not in bounds:
         return ()
     if found.clock is None:
-        return ("a bound on time is declared, and no time was recorded",)
+        return (Statement(Why.FIELD_MISSING, "a bound on time is declared, and no time was recorded"),)
     unknown = int((found.behind_ns < 0).sum())
-    return (f"{unknown} stale reads have no {found.clock}, or what replaced them has none",) if unknown else ()
+    why = f"{unknown} stale reads have no {found.clock}, or what replaced them has none"
+    return (Statement(Why.FIELD_MISSING, why),) if unknown else ()
 
 
 def _facts(found: Staleness) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Mapping
 from dataclasses import field, replace
+from enum import StrEnum
 from functools import cache, cached_property
 
 import numpy as np
@@ -13,6 +14,7 @@ import numpy as np
 from tracekit.base.arrays import unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.plugins import installed
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.usercode import names_file
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError, nearest
@@ -43,6 +45,15 @@ ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
 """The value of each option that is not the default."""
 
 
+class Chosen(StrEnum):
+    """How a model was chosen. The value is the word that results use for it."""
+
+    ASKED = "asked for"
+    DECLARED = "declared"
+    INFERRED = "inferred"
+    WORKLOAD = "workload"
+
+
 @immutable_value
 class Choice:
     """A model, with its options, and where the choice came from: ``declared``, ``inferred`` or ``asked for``.
@@ -57,13 +68,14 @@ class Choice:
     model: Model
     fail_asserts: bool = False
     nil_any: bool = False
-    origin: str = "asked for"
+    origin: Chosen = Chosen.ASKED
     settings: Mapping[str, str] = field(default_factory=dict)
     revision_asserts: bool = False
     initial: str | None = None
+    workload: str = ""
 
     @property
-    def text(self) -> str:
+    def text(self) -> Statement:
         """For the line of what a verdict rests on: ``model: kv, fail=asserts (declared)``."""
         chosen = {
             "fail=asserts": self.fail_asserts,
@@ -74,7 +86,8 @@ class Choice:
         defaults = self.model.options
         options += [f"{option}={value}" for option, value in self.settings.items() if value != defaults[option][0]]
         options += [f"initial={self.initial}"] if self.initial is not None else []
-        return f"model: {', '.join([self.model.name, *options])} ({self.origin})"
+        origin = f"{self.origin} {self.workload}" if self.workload else self.origin
+        return Statement(Assumed.MODEL, f"model: {', '.join([self.model.name, *options])} ({origin})")
 
     @property
     def filled(self) -> bool:
@@ -106,7 +119,7 @@ def models() -> Mapping[str, Model]:
     return {**MODELS, **installed("tracekit.models", adopt, MODELS)}
 
 
-def parse_model(text: str | Model, at: str = "--model", origin: str = "asked for") -> Choice:
+def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.ASKED) -> Choice:
     """``kv``, ``NAME:option=value,option=value``, or ``file.py:NAME``.
 
     Raises
@@ -117,7 +130,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: str = "asked for
     if isinstance(text, Model):
         return Choice(text, origin=origin)
     if names_file(text):
-        if origin == "declared":
+        if origin is Chosen.DECLARED:
             raise TracekitError(
                 "TK302",
                 "code that a trace names is not run",
@@ -130,7 +143,8 @@ def parse_model(text: str | Model, at: str = "--model", origin: str = "asked for
     name = name.strip()
     if name in JEPSEN:
         base, _, usual = JEPSEN[name].means.partition(":")
-        return parse_model(f"{base}:{','.join(filter(None, (usual, tail)))}", at, f"workload {name}")
+        choice = parse_model(f"{base}:{','.join(filter(None, (usual, tail)))}", at, Chosen.WORKLOAD)
+        return replace(choice, workload=name)
     model = MODELS.get(name) or models().get(name)
     if model is None:
         near = nearest(name, models())
@@ -207,9 +221,9 @@ def choose(operations: Operations, asked: str | Model | None, declared: str | No
     if asked is not None:
         return parse_model(asked)
     if declared is not None:
-        return parse_model(declared, at="tracekit.run: model", origin="declared")
+        return parse_model(declared, at="tracekit.run: model", origin=Chosen.DECLARED)
     fitting = fitting_models(operations)
-    return parse_model(fitting[0], origin="inferred") if len(fitting) == 1 else None
+    return parse_model(fitting[0], origin=Chosen.INFERRED) if len(fitting) == 1 else None
 
 
 def fitting_models(operations: Operations) -> list[str]:
@@ -223,15 +237,16 @@ def fitting_models(operations: Operations) -> list[str]:
     return [*cells, *(m.name for m in fitting if m.make is not None and not (cells and recorded <= {"read", "get"}))]
 
 
-def why_none(operations: Operations) -> tuple[str, str]:
+def why_none(operations: Operations) -> tuple[Statement, str]:
     """Why no one model fits the calls that were recorded, and the next step."""
     recorded, several = recorded_functions(operations), fitting_models(operations)
     if several:
-        return f"the operations fit several models: {listed(several)}", f"--model {several[0]}, or another of them"
+        why = f"the operations fit several models: {listed(several)}"
+        return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"
     known = {name for model in MODELS.values() for name in model.functions or ()}
     strange = sorted(recorded - known) or sorted(recorded)
     why = f"no model has {'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
-    return why, "--model file.py:NAME, a model of your own (docs/models.md)"
+    return Statement(Why.UNSUPPORTED, why), "--model file.py:NAME, a model of your own (docs/models.md)"
 
 
 def _answers(operations: Operations, model: Model) -> bool:

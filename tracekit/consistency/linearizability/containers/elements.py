@@ -25,8 +25,8 @@ REMOVING = frozenset({"dequeue", "pop", "poll"})
 MISTAKES = {
     "never-inserted": "no recorded operation put it in",
     "removed-before-inserted": "{insert} put it in only later",
-    "removed-twice": "{remove} had already taken it out",
-    "seen-after-removal": "{remove} had already taken it out",
+    "removed-twice": "{remove} had already {removed}",
+    "seen-after-removal": "{remove} had already {removed}",
 }
 """What cannot be right of one element in any order, in words."""
 
@@ -186,9 +186,9 @@ def _mistake(elements: Elements, entry: int, anomaly: str) -> Broken:
     slots = {"insert": elements.insert, "remove": elements.remove}
     others = {name: int(slot[element]) for name, slot in slots.items() if element >= 0 and slot[element] >= 0}
     who = {name: history.who(of[other]) for name, other in others.items()}
-    text = f"{history.did(of[entry])}, but {MISTAKES[anomaly].format(**who)}."
-    if "remove" in others and history.call(of[others["remove"]]) == "ack":
-        text = text.replace("taken it out", "acknowledged it")
+    acknowledged = "remove" in others and history.call(of[others["remove"]]) == "ack"
+    removed = "acknowledged it" if acknowledged else "taken it out"
+    text = f"{history.did(of[entry])}, but {MISTAKES[anomaly].format(**who, removed=removed)}."
     return broken_by(elements.cells, anomaly, text, {*others.values(), entry}, breaks=entry)
 
 

@@ -10,12 +10,13 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.consistency.cells import Cells, of_keys
 from tracekit.consistency.findings import CERTIFIED, Broken, Findings, Undecided
-from tracekit.consistency.history import BEFORE, SAME_PROCESS, Tie, either
+from tracekit.consistency.history import BEFORE, Tie, either
 from tracekit.consistency.linearizability.search.core import core_of
 from tracekit.consistency.linearizability.search.narrow import follow
 from tracekit.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, open_at_once, words_of
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
+from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 from tracekit.trace.memory import installed
 

@@ -60,7 +60,7 @@ def follow(sweep: Sweep, budget: Budget, scale: int) -> Stuck | Undecided | None
         place = min(int(sweep.progress[layout.EVENT]) + EVERY, end)
         sweep.keys[0, layout.END_EVENT], sweep.progress[layout.MOST] = place, most
         status, reason = sweep.advance(budget, scale)
-        if status == layout.OVERFLOW:
+        if reason is not None:
             return sweep.left(reason)
         if status == layout.VIOLATED:
             if not sweep.progress[layout.CUT]:

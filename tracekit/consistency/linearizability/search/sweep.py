@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, combine_codes, factorize, order_by, unique
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
 from tracekit.consistency.cells import Cells
 from tracekit.consistency.findings import Undecided
 from tracekit.execution import STEPS, Budget
@@ -247,13 +248,13 @@ class Sweep:
             if status == layout.VIOLATED:
                 at = int(self.progress[layout.KEY]) - 1
                 yield int(self.key_of[at]), self.stuck(at)
-            elif status == layout.OVERFLOW:
+            elif reason is not None:
                 key, left = int(self.key_of[int(self.progress[layout.KEY])]), self.left(reason)
                 yield key, left if budget.left < 0 else None
                 while budget.left < 0 and self.progress[layout.KEY] < len(self.keys):
                     yield int(self.key_of[int(self.progress[layout.KEY])]), self.left(reason)
 
-    def advance(self, budget: Budget, scale: int) -> tuple[int, str]:
+    def advance(self, budget: Budget, scale: int) -> tuple[int, Statement | None]:
         """Goes on until a key is VIOLATED, all are done (HOLDS), or a limit is reached: OVERFLOW, and which one."""
         try:
             return self._advance(budget, scale)
@@ -262,11 +263,12 @@ class Sweep:
             return layout.OVERFLOW, budget.spent
         except OutOfTime as late:
             budget.take(int(max(budget.left, 0) * STEPS) + 1)
-            return layout.OVERFLOW, f"{budget.spent} {late}"
+            return layout.OVERFLOW, budget.spent.reworded(f"{budget.spent} {late}")
 
-    def _advance(self, budget: Budget, scale: int) -> tuple[int, str]:
+    def _advance(self, budget: Budget, scale: int) -> tuple[int, Statement | None]:
         if self.too_wide:
-            return layout.OVERFLOW, f"{self.progress[layout.SLOTS]:,} operations open at once are too many"
+            why = f"{self.progress[layout.SLOTS]:,} operations open at once are too many"
+            return layout.OVERFLOW, Statement(Why.UNSUPPORTED, why)
         while True:
             # Interpreted steps are slow; short turns let a hard search move on to the compiled kernel.
             steps = 20_000 if self.spent * scale < COMPILE_FROM else TURN
@@ -280,13 +282,13 @@ class Sweep:
             budget.take(taken if steps == TURN else INTERPRETED * taken)
             self.peak = max(self.peak, int(self.progress[layout.PEAK]))
             if status in (layout.HOLDS, layout.VIOLATED):
-                return status, ""
+                return status, None
             if status == layout.MISSING:
                 budget.take(self._transition())
             grown = status != layout.FULL or self._grow(run)
             if not grown or self.transitions.nbytes * STATE_FACTOR > self.memory:
                 what = "states" if grown else "configurations"
-                return layout.OVERFLOW, f"{what} took {self.memory >> 20} MiB"
+                return layout.OVERFLOW, Statement(Why.MEMORY, f"{what} took {self.memory >> 20} MiB")
             if budget.left < 0:
                 return layout.OVERFLOW, budget.spent
 
@@ -323,7 +325,7 @@ class Sweep:
         seconds = getattr(self.cells.actions.values, "took", 0.0) - took  # of code that is not ours
         return CALLED * (len(self.known) - calls) + int(seconds * STEPS)
 
-    def left(self, reason: str) -> Undecided:
+    def left(self, reason: Statement) -> Undecided:
         """Gives up the key at hand, so that the next is gone on with."""
         at = int(self.progress[layout.KEY])
         begun = self.progress[layout.STAGE] != 0
