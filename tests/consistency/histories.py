@@ -10,8 +10,8 @@ from typing import Any
 from hypothesis import strategies as st
 
 from tests.oracle.linearizability import Op
-from tracekit.consistency.cells import Cells, cells_of
 from tracekit.consistency.history import history_of
+from tracekit.consistency.subhistories import Subhistories, split_by_key
 from tracekit.execution import Execution, Options
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -105,9 +105,9 @@ def trace_of(ops: Sequence[Op], keys: Sequence[Any] = (), run: Run | None = None
     return builder.build()
 
 
-def cells_of_ops(ops: Sequence[Op], model: str, keys: Sequence[Any] = ()) -> Cells:
+def cells_of_ops(ops: Sequence[Op], model: str, keys: Sequence[Any] = ()) -> Subhistories:
     """The operations as the methods get them."""
-    return cells_of(history_of(Execution(trace_of(ops, keys), Options(model=model))))
+    return split_by_key(history_of(Execution(trace_of(ops, keys), Options(model=model))))
 
 
 @st.composite

@@ -116,7 +116,7 @@ def test_a_clock_that_does_not_order_a_client_keeps_linearizability_apart() -> N
 
 def test_what_nobody_requires_is_left_out_where_it_is_much_work(monkeypatch: pytest.MonkeyPatch) -> None:
     stale = history(*STALE)
-    monkeypatch.setattr(effort, "UNNOTICED_S", 1e-9)
+    monkeypatch.setattr(effort, "MIN_ALLOWANCE_S", 1e-9)
     found = analyze(stale)
     names = {c.check for c in found.checks}
     assert names & ladder.RELATED == {"consistency.linearizable"}

@@ -1,32 +1,33 @@
-"""What clients saw, judged: one check a consistency model, and methods that decide what each is good at.
+"""Consistency checks for client histories: one check for each consistency model.
 
-Read in this order:
+Start with the files that all models share:
 
-1. `history`: the operations of a recording, how each is named, how few of them show a violation.
-2. `findings`: what a method says of a key: it holds, with an order; is broken, by few operations; or is undecided.
-3. `doubts`: what the recording leaves open, and where violations are weighed against that.
-4. `linearizable` and `methods`, then the method that interests you; or `session_history` and `causal`.
-5. `ladder`: which model implies which, so that one answer spares others. `effort`: what a check may cost.
+1. `history`: the recorded operations, how to describe one, and how to build a witness from a few of them.
+2. `subhistories`: the operations grouped by the object that they act on.
+3. `findings`: what a method reports for each key: it holds, it is violated, or it is undecided.
+4. `doubts`: downgrades a violation to UNKNOWN if missing events could explain it.
+5. `session_history`: each client's reads and writes in program order, with the write that each read saw.
+6. `ladder`: which model implies which. `effort`: how long each check is expected to take.
 
-Linearizability is judged key by key (`cells`), by the first of these that takes the key:
+`linearizability/` judges one key at a time. Read its `check`, then `methods`, which picks the first of these that
+applies:
 
-=====================  =============================================================================================
-`revisions`            registers whose store numbered its changes: that order is tried
-`zones`                registers of values that were written once (Gibbons & Korach 1997), in O(n log n)
-`containers`           queues, stacks, priority queues and sets into which no value goes twice (Lee & Mathur 2025)
-`sweeps`               longer queues and stacks of repeated values: `queues`, `stacks`
-`search`               everything else: all orders at once, event by event; `search_core` finds the few operations
-`skewed`               what is left of violations where the clients' clocks may differ
-=====================  =============================================================================================
+=====================  ==========================================================================================
+`revisions`            registers whose store numbers its changes
+`registers`            registers in which no value is written twice (Gibbons & Korach 1997), in O(n log n)
+`containers/`          queues, stacks, priority queues and sets with distinct elements (Lee & Mathur 2025)
+`repeated/`            long histories of queues and stacks with repeated elements
+`search/`              everything else: tracks all possible orders, event by event
+=====================  ==========================================================================================
 
-The other models are about whole histories of reads and writes, client by client:
+Its `skewed` then judges the violations again if the clients' clocks may differ. The other models look at whole
+histories:
 
-=====================  =============================================================================================
-`causal`               causal, causal convergence, causal memory, PRAM: one order of all writes is tried first
-                       (`causal_arbitration`); then `causal_order` and `causal_saturation`
-`sequential`           saturation as well, then `sequential_search`: NP-hard
-`session_guarantees`   read your writes, monotonic reads and writes, writes follow reads: one order of all writes
-`eventual`             what replicas answer in the end; `strong_eventual`: from equal updates to equal states
-`staleness`            how many versions, and how long, reads are behind
-=====================  =============================================================================================
+=====================  ==========================================================================================
+`causal/`              causal consistency, causal convergence, causal memory, PRAM and sequential consistency
+`sessions/`            read your writes, monotonic reads, monotonic writes, writes follow reads
+`convergence/`         eventual and strong eventual consistency
+`staleness/`           how many versions, and how long, reads lag behind
+`durability`           whether acknowledged updates of sets, counters and queues are there in the end
+=====================  ==========================================================================================
 """

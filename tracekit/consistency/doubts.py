@@ -1,8 +1,8 @@
-"""What a recording leaves open about its clients, and the one place where violations are weighed against it.
+"""Downgrades a violation to UNKNOWN if events that are missing from the recording could explain it.
 
-Events that are not recorded may explain what was read, but only what was answered after they can have begun: a
-violation stands if what had been recorded until then, without a gap, shows it. That a model holds is in doubt only
-where rows were set aside that may be operations.
+Missing events can only explain responses that came after those events could have started. So a violation stands if the
+part of the recording before the first gap already shows it. A verdict of HOLDS is in doubt only if rows were skipped
+that may be operations. The facts about what is missing come from `tracekit.rules.gaps`.
 """
 
 from __future__ import annotations
@@ -32,29 +32,29 @@ if TYPE_CHECKING:
     from tracekit.rules.check import CheckFunction
 
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
-"""Fields that no history is built from; a dot in a name marks a domain's own field, which is none either."""
+"""Fields that no history uses. The same goes for the fields of a domain, whose names contain a dot."""
 
 COMPLETE = "--complete, if the file holds the whole run"
-"""What spares the doubt about a file whose end nobody has marked."""
+"""The advice for a file that has no end marker."""
 
 NEW_VALUES = Statement(
     Assumed.NEW_VALUES, "transactions that are not recorded wrote new values, as the recorded ones do (assumed)"
 )
-"""A result that rests on this has only violations which more transactions could not explain."""
+"""A result that lists this assumption has only violations that additional transactions could not explain."""
 
 ALWAYS = -(2**63)
-"""The moment since which events may be missing that may have happened at any time."""
+"""The start time of missing events that may have happened at any time."""
 
 
 @immutable_value
 class Doubts:
-    """What is missing.
+    """What is missing from the recording of the clients.
 
     Attributes
     ----------
-    missing: what, each with the moment since which it may have happened.
-    reasons: why what holds may not be said to hold.
-    began_late: whether some client's first events are not recorded: then the initial values are not known.
+    missing: each gap, with the earliest time at which its events can have happened.
+    reasons: why a model cannot be said to hold even without a violation.
+    began_late: whether some client's first events are missing, which makes the initial values unknown.
     """
 
     missing: tuple[tuple[Statement, int], ...]
@@ -63,7 +63,7 @@ class Doubts:
 
 
 def doubts_of(execution: Execution) -> Doubts:
-    """Looks at rows set aside, coverage, gaps and the end of the file; ask through `execution.derive`."""
+    """Collects the gaps that affect the clients. Use it through `execution.derive`."""
     trace, operations, time = execution.trace, execution.operations, _event_times(execution)
     gaps = execution.derive(Gaps)
     clients = {trace.processes[code]: int(code) for code in unique(operations.process)}
@@ -103,9 +103,10 @@ def _time_of_first_gap(execution: Execution, time: NDArray[np.int64]) -> int:
 
 
 def _absent_clients(execution: Execution) -> list[str]:
-    """Processes that the trace names, that have no event, and that may have changed the objects.
+    """Processes that have no event and may have changed the objects.
 
-    Those that a client talks to are servers. Registers show an unrecorded client by a value that no other one wrote.
+    A process that a client talks to is a server and does not count. For registers, an absent client matters only if
+    some read returned a value that no recorded client wrote.
     """
     trace, absent = execution.trace, execution.derive(Gaps).absent_processes
     if absent and (peer := trace.get("peer")) is not None and peer.texts is not None:
@@ -123,73 +124,76 @@ def _absent_clients(execution: Execution) -> list[str]:
 
 
 def _event_times(execution: Execution) -> NDArray[np.int64]:
-    """Shape (n,): the moment of every event in real time, as the history has it."""
+    """Shape (n,): the time of every event, from the column that orders the history."""
     column = execution.operations.real_time.column
-    found = None if column is None else execution.trace.get(column)
-    return np.arange(len(execution.trace)) if found is None else np.where(found.present, found.values, ALWAYS)
+    times = None if column is None else execution.trace.get(column)
+    return np.arange(len(execution.trace)) if times is None else np.where(times.present, times.values, ALWAYS)
 
 
-def _without_doubt(execution: Execution, since: int) -> Trace | None:
-    """What had been recorded when events may have begun to be missing; None where no clock tells."""
-    trace, moment = execution.trace, _event_times(execution)
+def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:
+    """The part of the trace before the first gap; None if the times do not tell which part that is."""
+    trace, time = execution.trace, _event_times(execution)
     skew = execution.derive(history_of).skew
     if since == ALWAYS or skew is None or (transactional(execution) and (execution.operations.invoke < 0).all()):
         return None
-    kept = moment <= since - skew
-    if len(unique(trace.process[moment == since])) > 1:
-        kept &= moment < since  # what is missing of one may have happened before what another did in that moment
+    kept = time <= since - skew
+    if len(unique(trace.process[time == since])) > 1:
+        kept &= time < since  # A missing event may have preceded another client's event with the same timestamp.
     return without_gaps(trace.select(kept))
 
 
-def only(found: CheckResult, kept: Sequence[Violation]) -> CheckResult:
-    """The result with some of its violations."""
-    same = len(kept) == len(found.violations)
-    return found if same else replace(found, violations=tuple(kept), violations_total=len(kept))
+def only(result: CheckResult, kept: Sequence[Violation]) -> CheckResult:
+    """The result with only the given violations."""
+    same = len(kept) == len(result.violations)
+    return result if same else replace(result, violations=tuple(kept), violations_total=len(kept))
 
 
-def _weighed(execution: Execution, options: Options, found: CheckResult, judge: CheckFunction) -> CheckResult:
-    """The result without the violations that something missing may explain."""
+def _weigh(execution: Execution, options: Options, result: CheckResult, judge: CheckFunction) -> CheckResult:
+    """Removes the violations that missing events may explain."""
     doubts = execution.derive(doubts_of)
-    if found.violations_total and doubts.missing and not has_code(found.rests_on, Assumed.NEW_VALUES):
-        if (whole := _without_doubt(execution, min(moment for _, moment in doubts.missing))) is not None:
+    if result.violations_total and doubts.missing and not has_code(result.rests_on, Assumed.NEW_VALUES):
+        if (whole := _prefix_before_gaps(execution, min(since for _, since in doubts.missing))) is not None:
             certain = judge(Execution(whole, execution.options), options)
             if transactional(execution) or (execution.operations.invoke < 0).any():
-                # A write may be recorded only after a read of it. Cutting between the two would make a violation.
-                known = {(v.anomaly, v.events[-1].event) for v in found.violations}
+                # A write may be logged after a read of its value. Cutting between the two would create a violation.
+                known = {(v.anomaly, v.events[-1].event) for v in result.violations}
                 certain = only(certain, [v for v in certain.violations if (v.anomaly, v.events[-1].event) in known])
             if certain.violations_total:
-                return replace(certain, examined=found.examined)
+                return replace(certain, examined=result.examined)
         why = listed([what for what, _ in doubts.missing])
-        shown = found.violations[0].summary if found.violations else "It is violated as recorded."
-        facts = {name: fact for name, fact in found.facts.items() if name != "violated_keys"}
+        shown = result.violations[0].summary if result.violations else "It is violated as recorded."
+        facts = {name: fact for name, fact in result.facts.items() if name != "violated_keys"}
         excuse = doubts.missing[0][0].reworded(f"{shown} But {why}, which may explain it.")
-        reasons = (*found.reasons, excuse, *doubts.reasons)
-        tried = (*found.tried, COMPLETE) if execution.derive(Gaps).cut_file else found.tried
+        reasons = (*result.reasons, excuse, *doubts.reasons)
+        tried = (*result.tried, COMPLETE) if execution.derive(Gaps).cut_file else result.tried
         return replace(
-            found, violations=(), violations_total=0, reasons=reasons, facts=facts, tried=tried,
-            suspected=found.violations[:1],
+            result, violations=(), violations_total=0, reasons=reasons, facts=facts, tried=tried,
+            suspected=result.violations[:1],
         )  # fmt: skip
-    if found.verdict is Verdict.NOT_APPLICABLE or not doubts.reasons:
-        return found
-    return replace(found, certificate=None, reasons=(*found.reasons, *doubts.reasons))
+    if result.verdict is Verdict.NOT_APPLICABLE or not doubts.reasons:
+        return result
+    return replace(result, certificate=None, reasons=(*result.reasons, *doubts.reasons))
 
 
 def client_check(
     name: str, applies: Callable[[Execution], bool], **more: Any
 ) -> Callable[[CheckFunction], CheckFunction]:
-    """Registers a check of what clients saw; its violations are weighed against what is missing. more: see `Check`."""
+    """Registers a check of client operations, whose violations are then weighed against the gaps.
+
+    more: passed on to `Check`.
+    """
 
     def fits(execution: Execution) -> bool:
-        """Checks of single operations would take what transactions wrote for values that nobody wrote."""
+        """Checks of single operations do not apply to transactions, whose writes they would not see."""
         return (applies is transactional or not transactional(execution)) and applies(execution)
 
     def register(function: CheckFunction) -> CheckFunction:
         @wraps(function)
         def judge(execution: Execution, options: Options) -> CheckResult:
             try:
-                return _weighed(execution, options, function(execution, options), function)
+                return _weigh(execution, options, function(execution, options), function)
             except Interrupted as stopped:
-                raise Interrupted(_weighed(execution, options, stopped.result, function)) from None
+                raise Interrupted(_weigh(execution, options, stopped.result, function)) from None
 
         return check(name, applies=fits, **more)(judge)
 

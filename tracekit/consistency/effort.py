@@ -1,6 +1,6 @@
-"""What the rungs of the ladder cost, by rule of thumb: those that nobody requires never make a verdict late.
+"""Estimates how long each consistency check takes, so that optional checks never delay a verdict much.
 
-The rule looks at sizes alone, so that the same history is always told the same, however busy the machine is.
+The estimate depends only on sizes. The same history therefore gets the same checks however busy the machine is.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ import numpy as np
 from tracekit.consistency.ladder import RELATED
 from tracekit.execution import Execution
 
-UNNOTICED_S = 0.5
-"""Seconds that measured rungs may always take together, by the rule."""
+MIN_ALLOWANCE_S = 0.5
+"""Optional checks may always take this many estimated seconds in total."""
 SEARCH_S = 2.0
-"""Seconds that a search may take that is not required."""
+"""The budget of an optional search, in seconds."""
 
 COSTS: Mapping[str, tuple[float, float]] = {
     "consistency.linearizable": (0.4, 0.0),
@@ -30,16 +30,16 @@ COSTS: Mapping[str, tuple[float, float]] = {
     "session.monotonic-writes": (1.0, 0.0),
     "session.writes-follow-reads": (1.0, 0.0),
 } | {name: (6.0, 0.0) for name in RELATED if name.startswith("isolation.")}
-"""Microseconds an operation, and an operation and client; what is not here costs nothing worth the name."""
+"""Microseconds per operation, and per operation and client. Checks that are not listed cost next to nothing."""
 
 
 def allowance(required: Iterable[str], execution: Execution) -> float:
-    """Seconds for all measured rungs: as many as the required ones take, or as nobody notices."""
-    return max(UNNOTICED_S, sum(seconds(name, execution) for name in sorted(required)))
+    """The total seconds for optional checks: as many as the required ones take, and at least `MIN_ALLOWANCE_S`."""
+    return max(MIN_ALLOWANCE_S, sum(seconds(name, execution) for name in sorted(required)))
 
 
 def seconds(name: str, execution: Execution) -> float:
-    """What a check would take on this history on a usual machine, by the rule of thumb."""
+    """The estimated running time of a check on a typical machine."""
     if name not in COSTS:
         return 0.0
     count = len(execution.operations)

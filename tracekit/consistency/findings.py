@@ -1,6 +1,6 @@
-"""What a method says of the keys that it judged: each holds, is broken, or is undecided.
+"""What a method reports for the keys that it judged: each one holds, is violated, or is undecided.
 
-Operations go by their place in ``execution.operations``, so that what several methods found is one.
+Operations are identified by their index in ``execution.operations``, so the findings of several methods can be merged.
 """
 
 from __future__ import annotations
@@ -12,25 +12,25 @@ from typing import Any
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement
-from tracekit.consistency.cells import Cells
 from tracekit.consistency.history import BEFORE
+from tracekit.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.operations import NEVER
 from tracekit.results import Violation
 
-CERTIFIED = 1000
-"""Orders of up to so many operations are kept, and written out as certificates."""
+MAX_CERTIFIED = 1000
+"""Linearizations of up to this many operations are kept and reported as certificates."""
 
 
 @immutable
 class Broken:
-    """A key without a linearization.
+    """A key that has no linearization.
 
     Attributes
     ----------
-    breaks: the operation at whose completion that shows.
-    describe: the few operations that show it, in words; how long it may look for them.
-    count: how many mistakes there are at the key.
+    breaks: the operation whose completion reveals the violation.
+    describe: builds the witness within a budget.
+    count: the number of violations on this key.
     """
 
     breaks: int
@@ -40,16 +40,16 @@ class Broken:
 
 @immutable
 class Undecided:
-    """A key that a method had to leave: why, and how hard it was there.
+    """A key on which a method gave up.
 
     Attributes
     ----------
     at: the operation whose invocation or completion was next.
-    since: the operation that had been open longest then (or `at`): the window runs from one to the other.
-    open, crashed: how many were open at once, and how many of them were never answered.
-    decided: events of the key up to there: the longest part of the history that has a linearization for certain.
-    order: that linearization; empty where the history is too large, or the method keeps none.
-    advice: what would spare the method this.
+    since: the operation that had been open longest at that point, or else `at`.
+    open, crashed: how many operations were open, and how many of those never completed.
+    decided: the number of the key's events before that point. This prefix has a linearization.
+    order: that linearization; empty if the history is too large or the method keeps none.
+    advice: what the user can change to avoid the problem.
     """
 
     reason: Statement
@@ -64,14 +64,14 @@ class Undecided:
 
 @immutable
 class Findings:
-    """What was found at some keys; one that is neither broken nor undecided holds.
+    """The results for some keys. A key that is neither broken nor undecided holds.
 
     Attributes
     ----------
-    orders: by key that holds, its linearization; may leave out keys, where it is long or the method keeps none.
-    methods: by name, which method that is, and why that one; and how many keys it judged.
-    declined: keys that the method cannot judge after all.
-    facts: what else a method has to tell, by name.
+    orders: a linearization for each key that holds, unless it is too long or the method keeps none.
+    methods: for each method's name, its description and the number of keys that it judged.
+    declined: keys that the method turned out to be unable to judge.
+    facts: anything else that a method reports.
     """
 
     broken: Mapping[int, Broken] = field(default_factory=dict)
@@ -82,7 +82,7 @@ class Findings:
     facts: Mapping[str, Any] = field(default_factory=dict)
 
     def __or__(self, other: Findings) -> Findings:
-        """What both found, at different keys."""
+        """Merges the findings for disjoint keys."""
         return Findings(
             {**self.broken, **other.broken},
             {**self.undecided, **other.undecided},
@@ -93,7 +93,7 @@ class Findings:
         )
 
     def instead(self, keys: Bool, again: Findings) -> Findings:
-        """With what another method found at some keys, given as a mask, in place of what this one did."""
+        """Replaces the findings for the keys in a mask by those of another method."""
         kept = replace(
             self,
             broken={key: one for key, one in self.broken.items() if not keys[key]},
@@ -104,13 +104,13 @@ class Findings:
 
     @property
     def method(self) -> str:
-        """Which method decided how many keys, and why that one."""
+        """Says which method decided how many keys, and why it was chosen."""
         counted = [f"{text}: {n} key{'s' if n > 1 else ''}" for text, n in self.methods.values() if n]
         return "; ".join(counted) or "nothing to judge"
 
 
 def broken_by(
-    cells: Cells,
+    subhistories: Subhistories,
     anomaly: str,
     text: str,
     core: Iterable[int],
@@ -119,14 +119,14 @@ def broken_by(
     ties: Iterable[tuple[int, int, Statement]] | None = None,
     facts: Mapping[str, Any] | None = None,
 ) -> Broken:
-    """A key that a few operations show to be broken, given as entries of the cells.
+    """A violated key whose witness is a few entries, the `core`.
 
     Parameters
     ----------
-    breaks: at whose completion that shows; -1: that of the core that ended last.
-    ties: why one comes before another; None: wherever one ended before another began.
+    breaks: the entry whose completion reveals the violation; -1 for the one that ended last.
+    ties: the edges of the witness. By default there is one wherever an operation ended before another began.
     """
-    a, history, shown = cells.actions, cells.history, tuple(core)
+    a, history, shown = subhistories.actions, subhistories.history, tuple(core)
     if ties is None:
         ties = [(one, other, BEFORE) for one in shown for other in shown if a.end[one] < a.start[other]]
     if breaks < 0:

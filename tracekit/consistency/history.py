@@ -1,6 +1,6 @@
-"""What clients did, in words: the one way to name an operation, and to show the few that break a model.
+"""Describes client operations in words, and builds witnesses from them.
 
-Operations go by their place in ``execution.operations``, whatever a check has made of them.
+An operation is always identified by its index in ``execution.operations``.
 """
 
 from __future__ import annotations
@@ -32,12 +32,12 @@ from tracekit.trace.columns import Column, ListColumn
 Operation = int | np.integer[Any]
 
 Tie = tuple[Operation, Operation, Statement]
-"""Two operations, and why the first comes before the second: it reads well beside the second."""
+"""Two operations, and why the first precedes the second. The reason is displayed next to the second."""
 
 BEFORE = Statement(Link.REAL_TIME, "began after that had ended")
 BEFORE_REVERSED = Statement(Link.REAL_TIME, "ended before that began")
 READS_FROM = Statement(Link.READS_FROM, "read-from")
-"""Why one operation comes before another."""
+"""The reasons why one operation precedes another."""
 
 VERBS: Mapping[str, tuple[str, str, str]] = {
     "read": ("reads", "read", "from"),
@@ -57,24 +57,25 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
     "drain": ("drains", "drained", "from"),
     "generate": ("is given", "was given", "from"),
 }
-"""By call: the verb in the present and in the past, and what stands before the object."""
+"""For each call: its verb in the present and past tense, and the preposition before the object."""
 
 GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
 """What to try when nothing bounds the difference between the clients' clocks."""
 
 NO_RESPONSE = Statement(Why.NOTHING_EXAMINED, "no operation was answered, so nothing says what the system did")
 
-ANSWERING = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
-"""Calls that are about their answer; all others are about their argument."""
+DESCRIBED_BY_RESULT = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
+"""Calls that are described by their result. All others are described by their argument."""
 
 
 @immutable
 class History:
-    """The operations of an execution, and the model that says what they mean; None: that of registers.
+    """The operations of an execution, with the model that gives them meaning.
 
     Attributes
     ----------
-    undeclared: why the model that the run declares is none; empty where there is nothing wrong with it.
+    choice: the model. If it is None, the operations are read as those of registers.
+    undeclared: why the model that the run declares cannot be used, if it cannot.
     """
 
     execution: Execution
@@ -83,59 +84,59 @@ class History:
 
     @property
     def operations(self) -> Operations:
-        """What clients invoked and what they were answered."""
+        """The clients' invocations and responses."""
         return self.execution.operations
 
     @property
     def skew(self) -> int | None:
-        """How far the clocks that order the operations may differ, in nanoseconds; None: nobody knows."""
+        """How far the clocks that order the operations may differ, in nanoseconds; None if nothing bounds that."""
         return self.operations.real_time.skew_ns
 
     def row(self, operation: Operation, completed: bool = False) -> int:
-        """The row of the invocation, or of the completion; where one is missing, of the other."""
+        """The row of the invocation or of the completion. If that one is missing, the row of the other."""
         invoke, completion = int(self.operations.invoke[operation]), int(self.operations.completion[operation])
         return completion if completion >= 0 and (completed or invoke < 0) else invoke
 
     def event(self, operation: Operation, completed: bool = False) -> str:
-        """The public name of the invocation, or of the completion: ``c1:0``."""
+        """The name of the invocation or of the completion, such as ``c1:0``."""
         return self.execution.trace.event(self.row(operation, completed))
 
     def client(self, operation: Operation) -> str:
-        """Who called."""
+        """The name of the client."""
         return self.execution.trace.processes[int(self.operations.process[operation])]
 
     def who(self, operation: Operation) -> str:
-        """The client for a sentence. Jepsen's have numbers, which would read like values: "11 read 2"."""
+        """The client's name in a sentence. Jepsen numbers its clients, and "11 read 2" would be confusing."""
         name = self.client(operation)
         return f"process {name}" if name.isdecimal() else name
 
     @cached_property
     def model(self) -> Model:
-        """What the calls are called, and what they mean."""
+        """The model that names the calls and defines what they do."""
         return self.choice.model if self.choice else MODELS["kv"]
 
     @property
     def only_read(self) -> bool:
-        """Whether nothing but reads was called, and nobody said what was read."""
-        said = self.choice is not None and self.choice.origin is not Chosen.INFERRED
-        return not said and recorded_functions(self.operations) <= READS
+        """Whether the history has only reads and the user named no model."""
+        named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
+        return not named and recorded_functions(self.operations) <= READS
 
     @cached_property
     def actions(self) -> Actions:
-        """What the operations do, under the model."""
+        """What each operation does under the model."""
         return actions_of(self.operations, self.choice or parse_model("kv"))
 
     @cached_property
     def keys(self) -> tuple[NDArray[np.int64], list[str | int | None]]:
-        """As `Operations.keys`. A model of step functions that is not `keyed` is one object, whatever the keys."""
+        """Like `Operations.keys`, except that a model that is not `keyed` treats the history as one object."""
         if self.model.by_answer and self.operations.returned is not None:
             return replace(self.operations, key=self.operations.returned).keys
         if self.model.make is not None and not self.model.keyed:
             return np.zeros(len(self.operations), np.int64), [None]
         return self.operations.keys
 
-    def place(self, operation: Operation) -> str:
-        """The object that it is about: ``x``, ``key 5``, ``the register``."""
+    def object_name(self, operation: Operation) -> str:
+        """The object that an operation acts on: ``x``, ``key 5`` or ``the register``."""
         key = int(self.keys[0][operation])
         name = None if self.model.by_answer else self.keys[1][key]
         if name is None:
@@ -143,48 +144,48 @@ class History:
         return name if isinstance(name, str) else self.key_name(key)
 
     def key_name(self, key: int) -> str:
-        """An object by its number: ``key x``; by its model where it has no key: ``the queue``."""
+        """The name of an object: ``key x``, or ``the queue`` if it has no key."""
         name = self.keys[1][key]
         return self._kind if name is None else f"key {name}"
 
     @property
     def _kind(self) -> str:
-        """``the priority queue``."""
+        """The kind of object, such as ``the priority queue``."""
         kind = "register" if self.model.make is None else self.model.name.rpartition(":")[2]
         return f"the {kind.replace('-', ' ')}"
 
     def given(self, operation: Operation) -> str:
-        """The argument: ``3``, ``"x"``, ``nil``. A completion names it as well, in most recorders."""
+        """The argument: ``3``, ``"x"`` or ``nil``. Without an invocation, it is taken from the completion."""
         given = _text(self.operations.invoked, operation)
         unseen = self.operations.invoke[operation] < 0 and given == "nil"
         return _text(self.operations.returned, operation) if unseen else given
 
     def answer(self, operation: Operation) -> str:
-        """What was returned: ``3``, ``"x"``, ``nil``."""
+        """The result: ``3``, ``"x"`` or ``nil``."""
         return _text(self.operations.returned, operation)
 
     def call(self, operation: Operation) -> str:
-        """What was called, by the name that the model has for it: ``read``."""
+        """The model's name for the call, such as ``read``."""
         called = _text(self.operations.f, operation)
         return self.model.canonical(called) or called
 
     def value(self, operation: Operation) -> str:
-        """The value that it is about: the one read, written, taken out."""
+        """The value that the operation read, wrote or removed."""
         if self.call(operation) == "cas" and self.model.make is None:
             return self._pair(operation)[1]
-        return self.answer(operation) if self.call(operation) in ANSWERING else self.given(operation)
+        return self.answer(operation) if self.call(operation) in DESCRIBED_BY_RESULT else self.given(operation)
 
     def _pair(self, operation: Operation) -> list[str]:
-        """What a compare-and-set looks for, and what it puts there."""
+        """The expected and the new value of a compare-and-set."""
         return ["nil" if member is None else json_text(member) for member in json.loads(self.given(operation))]
 
     def name(self, operation: Operation) -> str:
-        """``c1's write of 3``."""
+        """A noun phrase, such as ``c1's write of 3``."""
         return f"{self.who(operation)}'s {self.call(operation)} of {self.value(operation)}"
 
     def does(self, operation: Operation, past: bool = False) -> str:
-        """``writes 3 to x``; past: ``wrote 3 to x``."""
-        f, place, outcome = self.call(operation), self.place(operation), self.operations.outcome[operation]
+        """A verb phrase, such as ``writes 3 to x`` or ``wrote 3 to x``."""
+        f, place, outcome = self.call(operation), self.object_name(operation), self.operations.outcome[operation]
         if f == "cas" and self.model.make is None:
             old, new = self._pair(operation)
             if outcome == Outcome.FAIL:
@@ -192,18 +193,18 @@ class History:
             return f"{'replaced' if past else 'replaces'} {old} by {new} in {place}"
         if f in VERBS:
             present, ago, where = VERBS[f]
-            silent = f in ANSWERING and outcome != Outcome.OK
+            silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
             return f"{ago if past else present}{'' if silent else f' {self.value(operation)}'} {where} {place}"
         if f == "contains" and outcome == Outcome.OK:
-            found = ("found" if past else "finds") if self.answer(operation) == "true" else None
-            return f"{found or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
+            verb = ("found" if past else "finds") if self.answer(operation) == "true" else None
+            return f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
         argument = "" if self.given(operation) == "nil" else self.given(operation)
         answer = f", answered {self.answer(operation)}" if self.answer(operation) not in ("nil", argument) else ""
         return f"{'called' if past else 'calls'} {f}({argument}) on {place}{answer}"
 
     def brief(self, operation: Operation) -> str:
-        """For a picture: ``write 3``, ``read → 3``, ``cas 1 2``."""
-        f, answering = self.call(operation), self.call(operation) in ANSWERING
+        """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
+        f, answering = self.call(operation), self.call(operation) in DESCRIBED_BY_RESULT
         if self.operations.outcome[operation] != Outcome.OK:
             failed = self.operations.outcome[operation] == Outcome.FAIL
             return f"{f}{'' if answering else f' {self.given(operation)}'}{' failed' if failed else ' ?'}"
@@ -211,17 +212,17 @@ class History:
         return f"{f} → {answer}" if answering else f"{f} {given}" + ("" if answer in ("nil", given) else f" → {answer}")
 
     def did(self, operation: Operation) -> str:
-        """``c1 wrote 3 to x``."""
+        """A clause, such as ``c1 wrote 3 to x``."""
         return f"{self.who(operation)} {self.does(operation, past=True)}"
 
     def facts(self, operation: Operation) -> dict[str, object]:
-        """Of the operation that breaks a rule, its key and client."""
+        """The key and the client of the operation that violates a rule."""
         return {"key": self.keys[1][int(self.keys[0][operation])], "client": self.client(operation)}
 
     def unwritten(self, read: Operation, anomaly: str = "") -> Violation:
-        """A read of a value that nobody had written by then: no one ever did, or only later, or the write failed.
+        """The violation for a read whose value was never written, was written only later, or by a failed write.
 
-        anomaly: its name in another model.
+        anomaly: the name to report, if the model has its own.
         """
         operations, (key, _) = self.operations, self.keys
         invoked, returned = operations.invoked, operations.returned
@@ -249,10 +250,10 @@ class History:
         ties: Iterable[Tie],
         facts: Mapping[str, Any],
     ) -> Violation:
-        """A violation by the few operations that show it: the culprit last, the others before it in real time.
+        """Builds a violation from the few operations that prove it, in real-time order with the culprit last.
 
-        What had ended when the culprit did stands at its completion, what was still open at its invocation; so does a
-        write that was read before it was answered.
+        An operation that ended no later than the culprit is shown at its completion. One that was still open is shown
+        at its invocation, and so is a write that was read before it completed.
         """
         start, end = self.operations.start, self.operations.end
         over = end[culprit]
@@ -272,13 +273,13 @@ class History:
         events = [(rows[o], self._event(o, over)) for o in ordered]
         return witness.violation(self.execution, anomaly, summary, events, facts=facts, ties=edges)
 
-    def _event(self, operation: int, moment: int) -> str:
-        """What an operation did, and how far it was at a moment."""
+    def _event(self, operation: int, time: int) -> str:
+        """Describes an operation and its state at the given time."""
         outcome, start, end = (
             c[operation] for c in (self.operations.outcome, self.operations.start, self.operations.end)
         )
         if outcome == Outcome.OK:
-            return self.does(operation) + ("" if end <= moment else " (still open)" if start <= moment else " (later)")
+            return self.does(operation) + ("" if end <= time else " (still open)" if start <= time else " (later)")
         return f"{self.does(operation)} ({'answered: failed' if outcome == Outcome.FAIL else 'never answered'})"
 
 
@@ -288,17 +289,17 @@ def _text(column: Column | None, at: Operation) -> str:
 
 
 def either(texts: list[str]) -> str:
-    """``1, 2 or 3``; of many the first."""
+    """Lists alternatives, such as ``1, 2 or 3``, and abbreviates a long list."""
     texts = list(dict.fromkeys(texts))
     return listed(texts, "or") if len(texts) <= 4 else f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
 
 
 def history_of(execution: Execution) -> History:
-    """The operations with their model: asked for, declared, or inferred. Ask through `execution.derive`.
+    """The operations with their model, which is requested, declared or inferred. Use it through `execution.derive`.
 
     Raises
     ------
-    TracekitError: TK302 for a model that does not exist, TK306 for a file that gives none, where the caller asked.
+    TracekitError: TK302 if the requested model does not exist, TK306 if the requested file defines none.
     """
     declared = execution.trace.run.model
     try:
@@ -311,7 +312,10 @@ def history_of(execution: Execution) -> History:
 
 
 def transactional(execution: Execution) -> bool:
-    """Whether `tracekit.isolation` judges the operations: a model says so, or they have steps and no object's model."""
+    """Whether the operations are transactions, which `tracekit.isolation` judges.
+
+    They are if the model says so, or if they have micro-operations and the model is not that of another object.
+    """
     model, f = MODELS.get(execution.model_name or "kv"), execution.trace.get("f")
     has_steps = isinstance(execution.trace.columns.get("txn"), ListColumn) or (
         f is not None

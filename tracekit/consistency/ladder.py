@@ -1,7 +1,8 @@
-"""The ladder of consistency models: which model implies which, and what one answer says about the others.
+"""The hierarchy of consistency models, and what the verdict on one model says about the others.
 
-A model implies another if every history that it allows is one that the other allows. So what holds holds for all that
-it implies, and what fails fails for all that imply it. The table is about the variants that the checks decide.
+A model implies another if every history that it allows is also allowed by the other. If a model holds, so does
+everything that it implies. If it is violated, so is everything that implies it. The table describes the variants that
+our checks decide.
 """
 
 from __future__ import annotations
@@ -19,11 +20,11 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 
 IMPLIES: Mapping[str, tuple[str, ...]] = {
-    # The linearization respects the order of each client, since that is part of real time.
+    # A linearization respects each client's order, because that order is part of real time.
     "consistency.linearizable": ("consistency.sequential",),
-    # One legal order of all operations is an arbitration of the writes, and a view for every session.
+    # One legal order of all operations gives both an arbitration of the writes and a view for every session.
     "consistency.sequential": ("consistency.causal-convergence", "consistency.causal-memory"),
-    # Causal order as visibility, with the one arbitration, fulfils all four guarantees.
+    # With causal order as visibility, a single arbitration satisfies all four session guarantees.
     "consistency.causal-convergence": (
         "consistency.causal",
         "session.read-your-writes",
@@ -31,9 +32,9 @@ IMPLIES: Mapping[str, tuple[str, ...]] = {
         "session.monotonic-writes",
         "session.writes-follow-reads",
     ),
-    # A view that respects causal order respects the order of each session.
+    # A view that respects causal order also respects each session's order.
     "consistency.causal-memory": ("consistency.causal", "consistency.pram"),
-    # Read committed, read atomic and causal include the order of sessions: only levels with that order imply them.
+    # Read committed, read atomic and causal include session order, so only levels with that order imply them.
     "isolation.strict-serializable": ("isolation.strong-session-serializable", "isolation.strong-snapshot"),
     "isolation.strong-session-serializable": ("isolation.serializable", "isolation.strong-session-snapshot"),
     "isolation.strong-snapshot": ("isolation.strong-session-snapshot",),
@@ -45,11 +46,13 @@ IMPLIES: Mapping[str, tuple[str, ...]] = {
     "isolation.read-atomic": ("isolation.read-committed",),
     "isolation.read-committed": ("isolation.read-uncommitted",),
 }
-"""What each model implies at once; Bouajjani et al., POPL 2017; Viotti & Vukolić, ACM Computing
-Surveys 49(1), 2016. PRAM implies no session guarantee here: those have one arbitration for all sessions."""
+"""The direct implications (Bouajjani et al., POPL 2017; Viotti & Vukolić, ACM Computing Surveys 49(1), 2016).
+
+PRAM implies no session guarantee here, because those share one arbitration among all sessions.
+"""
 
 RELATED = frozenset(IMPLIES).union(*IMPLIES.values())
-"""Every model that the table has."""
+"""Every model in the table."""
 
 _DIRTY = "G1a G1b G1c dirty-update internal"
 FORBIDS: Mapping[str, str] = {
@@ -65,14 +68,14 @@ FORBIDS: Mapping[str, str] = {
     "isolation.strong-snapshot": "G0-realtime G1c-realtime G-single-realtime G-nonadjacent-realtime",
     "isolation.strict-serializable": "G2-item-realtime G2-realtime",
 }
-"""The anomalies that each level forbids, beside those of the levels that it implies (Adya 1999)."""
+"""The anomalies that each level forbids in addition to those of the levels that it implies (Adya 1999)."""
 
 FAMILIES = ("consistency", "session", "isolation")
 
 
 @cache
 def implied(name: str) -> frozenset[str]:
-    """All that a model implies, itself not among them."""
+    """Every other model that a model implies, directly or not."""
     direct = IMPLIES.get(name, ())
     return frozenset(direct).union(*(implied(other) for other in direct))
 
@@ -85,9 +88,10 @@ def ruled_out(anomaly: str) -> tuple[str, ...]:
 
 
 def in_turn(names: Iterable[str]) -> list[str]:
-    """All else before models, in order of name; models before those that they imply, since what holds spares those.
+    """Sorts checks into the order in which to run them: other checks by name, then models from strong to weak.
 
-    But for causal: it costs no more than what implies it, fails as often, and then spares all of that.
+    A strong model that holds settles the weaker ones. Causal consistency is the exception and runs early: it costs no
+    more than the models that imply it, fails just as often, and then settles them all.
     """
     first = "consistency.causal-convergence"
 
@@ -99,14 +103,14 @@ def in_turn(names: Iterable[str]) -> list[str]:
 
 
 def expected(model: str) -> frozenset[str]:
-    """The checks that ``--expect MODEL`` requires: that of the model, and of all that it implies.
+    """The checks that ``--expect MODEL`` requires: the model itself and everything that it implies.
 
-    An isolation level stands alone, since it reports the anomalies of weaker levels itself. ``causal`` names a model
-    and a level; only one of the two applies to any history.
+    An isolation level is required alone, because it reports the anomalies of weaker levels itself. ``causal`` names
+    both a model and a level, but only one of them applies to any history.
 
     Raises
     ------
-    TracekitError: TK301 for a model that no check decides.
+    TracekitError: TK301 if no check decides the model.
     """
     from tracekit.registry import check_names
 
@@ -124,10 +128,10 @@ def expected(model: str) -> frozenset[str]:
 
 
 def comparable(execution: Execution) -> frozenset[str]:
-    """The models whose implications stand for this history.
+    """The models whose implications are valid for this history.
 
-    Linearizability leaves two operations of one client unordered where the clock does not tell them apart; and what
-    messages order is more than what real time does. Then it is kept out.
+    Linearizability is excluded if the clock leaves two operations of one client unordered, or if causality includes
+    messages, which can order more than real time does.
     """
     if execution.options.causality == "sessions" and _clients_in_real_time(execution):
         return RELATED
@@ -135,7 +139,7 @@ def comparable(execution: Execution) -> frozenset[str]:
 
 
 def _clients_in_real_time(execution: Execution) -> bool:
-    """Whether each client's operations end, by the clock, strictly before its next ones begin. O(n log n)."""
+    """Whether, by the clock, each operation ends strictly before its client's next one begins. O(n log n)."""
     operations = execution.operations
     order = order_by(operations.process, operations.row)
     process, start, end = operations.process[order], operations.start[order], operations.end[order]
@@ -143,17 +147,17 @@ def _clients_in_real_time(execution: Execution) -> bool:
     return not bool((same & (end[:-1] >= start[1:]) & (end[:-1] != np.iinfo(np.int64).max)).any())
 
 
-def follows(name: str, found: Mapping[str, CheckResult], names: frozenset[str]) -> CheckResult | None:
-    """The result of a check by what holds or fails already; None where that says nothing.
+def follows(name: str, earlier: Mapping[str, CheckResult], names: frozenset[str]) -> CheckResult | None:
+    """The result of a check if earlier results imply it, else None.
 
     Parameters
     ----------
-    found: results so far by check.
-    names: the models whose implications stand, of `comparable`.
+    earlier: the results so far, by check.
+    names: the result of `comparable`.
     """
     if name not in names:
         return None
-    for other, result in found.items():
+    for other, result in earlier.items():
         if other not in names or result.implied_by is not None:
             continue
         if name in implied(other) and result.verdict is Verdict.HOLDS:
@@ -172,7 +176,7 @@ def follows(name: str, found: Mapping[str, CheckResult], names: frozenset[str]) 
 
 
 def position(results: Iterable[CheckResult]) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """The strongest models that hold and the weakest that fail, among those that the table relates."""
+    """The strongest models that hold and the weakest that are violated."""
     verdicts = {r.check: r.verdict for r in results if r.check in RELATED}
     hold = {name for name, verdict in verdicts.items() if verdict is Verdict.HOLDS}
     fail = {name for name, verdict in verdicts.items() if verdict is Verdict.VIOLATED}
@@ -187,7 +191,7 @@ def any_violated(results: Iterable[CheckResult]) -> bool:
 
 
 def summary(results: Iterable[CheckResult]) -> str:
-    """One line: ``sequential holds, linearizable fails: 2 stale reads``; empty where the history has no place on it."""
+    """One line, such as ``sequential holds, linearizable fails: 2 stale reads``; empty if no model was decided."""
     results = list(results)
     strongest, weakest = position(results)
     if not strongest and not weakest:
@@ -197,8 +201,8 @@ def summary(results: Iterable[CheckResult]) -> str:
     if weakest:
         total = sum(by_name[name].violations_total for name in weakest)
         anomalies = {v.anomaly for name in weakest if name.startswith("isolation.") for v in by_name[name].violations}
-        found = ", ".join(sorted(anomalies)) or count(total, "breach")
-        parts.append(f"{_names(weakest)} {'fail' if len(weakest) > 1 else 'fails'}: {found}")
+        detail = ", ".join(sorted(anomalies)) or count(total, "breach")
+        parts.append(f"{_names(weakest)} {'fail' if len(weakest) > 1 else 'fails'}: {detail}")
     stale = by_name.get("consistency.bounded-staleness")
     behind = f", {stale.remark}" if weakest and stale is not None and stale.remark else ""
     plain = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)

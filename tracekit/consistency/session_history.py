@@ -1,4 +1,4 @@
-"""Sessions: what each client read and wrote, in its own order; and how a check of them becomes a result."""
+"""Each client's reads and writes in program order, and the frame that all checks of sessions share."""
 
 from __future__ import annotations
 
@@ -13,10 +13,17 @@ from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.base.words import count
-from tracekit.consistency.cells import Cells, began_with, cells_of, first_changes, first_values, initial_value_unknown
 from tracekit.consistency.doubts import client_check, doubts_of
 from tracekit.consistency.history import NO_RESPONSE, History, Tie, history_of
 from tracekit.consistency.linearizability.readings import ONLY_READS
+from tracekit.consistency.subhistories import (
+    Subhistories,
+    assume_initial_values,
+    first_update_times,
+    infer_initial_values,
+    initial_value_unknown,
+    split_by_key,
+)
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ANY, choose
 from tracekit.history.operations import Outcome
@@ -35,18 +42,18 @@ from tracekit.trace.schema import Kind
 if TYPE_CHECKING:
     from tracekit.rules.check import CheckFunction
 
-LISTED = 20
-"""How many violations are put into words."""
+MAX_LISTED = 20
+"""How many operations or replicas a violation lists."""
 
-GUESSING = 4
-"""The share of the budget that a guess of the writes behind reads of repeated values may take."""
+GUESS_BUDGET_DIVISOR = 4
+"""A check of guessed reads-from edges gets the budget divided by this."""
 
 DISTINCT = "record distinct values for writes: then it is decided"
-"""What to do where a guess did not help."""
+"""The advice when guessing did not help."""
 
 
 def applies(execution: Execution) -> bool:
-    """Whether clients recorded reads and writes, and no model says that they mean something else."""
+    """Whether clients recorded reads and writes, and no model gives them another meaning."""
     f = execution.trace.get("f")
     if f is None or f.texts is None or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any():
         return False
@@ -61,14 +68,14 @@ def applies(execution: Execution) -> bool:
 
 @immutable
 class SessionHistory(History):
-    """The operations of an execution as sessions.
+    """The operations of an execution, grouped into sessions.
 
     Attributes
     ----------
-    ambiguity: reads whose write is not determined, for the checks that need to know it; empty where all are.
-    unjudged: operations that are no reads and writes; empty where all are.
-    beginning: why it is open what the keys began with; empty where it is not.
-    assumes: what they are taken to have begun with, where nothing says so but what was read.
+    ambiguity: set if some reads could have seen several writes.
+    unjudged: set if some operations are neither reads nor writes.
+    beginning: set if the initial values of the keys are unknown.
+    assumes: the initial values that were inferred from the first reads.
     """
 
     sessions: Sessions
@@ -78,40 +85,43 @@ class SessionHistory(History):
     assumes: tuple[Statement, ...]
 
     def tied(self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any]) -> Violation:
-        """A violation by the ties between its operations; the last answer among them is the culprit."""
+        """Builds a violation from the edges between its operations. The read that completed last is the culprit."""
         plain = [(int(one), int(other), reason) for one, other, reason in ties]
         shown = dict.fromkeys(operation for one, other, _ in plain for operation in (one, other))
         culprit = max(shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o])))
-        found = self.violation(anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts)
-        moment = {
+        violation = self.violation(anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts)
+        picture = {
             "picture": "causality",
-            "operations": [{"event": event.event, "text": event.text} for event in found.events],
-            "ties": [{"from": edge.start, "to": edge.end, "reason": edge.reason} for edge in found.edges],
+            "operations": [{"event": event.event, "text": event.text} for event in violation.events],
+            "ties": [{"from": edge.start, "to": edge.end, "reason": edge.reason} for edge in violation.edges],
         }
-        return replace(found, moment=moment)
+        return replace(violation, moment=picture)
 
     def thin_air(self) -> Int64:
-        """Operations that read a value that nobody wrote, in file order."""
-        found = self.sessions.operation[self.sessions.source == UNWRITTEN].astype(np.int64)
-        ordered: Int64 = found[order_by(self.operations.completion[found])]
+        """Reads of a value that nobody wrote, in file order."""
+        reads = self.sessions.operation[self.sessions.source == UNWRITTEN].astype(np.int64)
+        ordered: Int64 = reads[order_by(self.operations.completion[reads])]
         return ordered
 
 
 def session_history(execution: Execution, unread: Int64 | None = None) -> SessionHistory:
-    """The sessions. O(m log m); ask through `execution.derive`. Raises as `history_of`. unread: as of `sessions_of`."""
+    """Builds the sessions. Use it through `execution.derive`. O(m log m).
+
+    unread: see `sessions_of`. Raises what `history_of` raises.
+    """
     history, trace, operations = execution.derive(history_of), execution.trace, execution.operations
-    choice, cells, late = history.choice, cells_of(history), execution.derive(doubts_of).began_late
-    sessions = sessions_of(trace, operations, cells.actions, cells.initial, late, unread)
+    choice, subhistories, late = history.choice, split_by_key(history), execution.derive(doubts_of).began_late
+    sessions = sessions_of(trace, operations, subhistories.actions, subhistories.initial, late, unread)
     assumes, why = tuple[Statement, ...](), None
-    if not late and (choice is None or choice.initial is None) and _may_be_initial(cells, sessions):
-        initial = first_values(cells)
-        initial = np.where(initial == ANY, cells.initial, initial)
-        if keys := np.flatnonzero(initial != cells.initial).tolist():
-            statement = began_with(cells, initial, keys)
+    if not late and (choice is None or choice.initial is None) and _may_be_initial(subhistories, sessions):
+        initial = infer_initial_values(subhistories)
+        initial = np.where(initial == ANY, subhistories.initial, initial)
+        if keys := np.flatnonzero(initial != subhistories.initial).tolist():
+            statement = assume_initial_values(subhistories, initial, keys)
             assumes, why = ((statement,), None) if statement.code is Assumed.INITIAL_VALUE else ((), statement)
-            sessions = sessions_of(trace, operations, cells.actions, initial, late, unread)
+            sessions = sessions_of(trace, operations, subhistories.actions, initial, late, unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
-            why, sessions = ONLY_READS, sessions_of(trace, operations, cells.actions, initial, began_late=True)
+            why, sessions = ONLY_READS, sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
     unjudged = None
     if len(sessions.unclear):
         first, many = history.event(sessions.unclear[0]), len(sessions.unclear)
@@ -126,36 +136,39 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
 
 
 def first_reads(history: SessionHistory) -> Int64:
-    """Operations that may have read what their key began with, though it was written meanwhile; where nobody said."""
+    """Reads that may have seen an undeclared initial value, although some write has the same value."""
     if history.choice is not None and history.choice.initial is not None:
         return np.empty(0, np.int64)
-    cells, sessions = cells_of(history), history.sessions
-    early = history.operations.start[sessions.operation] <= first_changes(cells)[sessions.key]
-    found = np.flatnonzero(early & (sessions.source >= 0) & (first_values(cells) == ANY)[sessions.key])
-    # Who had written a key does not read its beginning.
+    subhistories, sessions = split_by_key(history), history.sessions
+    early = history.operations.start[sessions.operation] <= first_update_times(subhistories)[sessions.key]
+    reads = np.flatnonzero(early & (sessions.source >= 0) & (infer_initial_values(subhistories) == ANY)[sessions.key])
+    # A client that has written a key cannot read its initial value afterwards.
     pairs, writes = (
         sessions.session.astype(np.int64) * len(sessions.names) + sessions.key,
         np.flatnonzero(sessions.write),
     )
     own, first = factorize(pairs)[1], np.full(len(sessions), len(sessions))
     first[own[writes[::-1]]] = writes[::-1]
-    operations: Int64 = sessions.operation[found[found < first[own[found]]]].astype(np.int64)
+    operations: Int64 = sessions.operation[reads[reads < first[own[reads]]]].astype(np.int64)
     return operations
 
 
-def _may_be_initial(cells: Cells, sessions: Sessions) -> bool:
-    """Whether some read returned what nobody had written by then, or may not have. O(n)."""
-    of, source, operations = sessions.operation, sessions.source, cells.history.operations
+def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
+    """Whether some read returned a value that may not have been written yet. O(n)."""
+    of, source, operations = sessions.operation, sessions.source, subhistories.history.operations
     write = np.maximum(source, 0)
     later = (operations.start[of[write]] > operations.end[of]) | (sessions.session[write] == sessions.session) & (
         write > np.arange(len(of))
     )
-    early = operations.start[of] <= first_changes(cells)[sessions.key]
+    early = operations.start[of] <= first_update_times(subhistories)[sessions.key]
     return bool(((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any())
 
 
 def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
-    """Reads whose write is not determined. With them the problem is NP-complete (Bouajjani et al., POPL 2017)."""
+    """Describes the reads that could have seen several writes.
+
+    They make the problem NP-complete (Bouajjani et al., POPL 2017).
+    """
     reads = np.flatnonzero((sessions.source == AMBIGUOUS) & ~sessions.unclear_keys[sessions.key])
     if not len(reads):
         return None
@@ -166,19 +179,19 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     return Statement(
         Why.AMBIGUOUS,
         f"which write {count(len(reads), 'read')} returned is open: {history.answer(read)} was written to "
-        f"{history.place(read)} {written} (repeated values make the problem NP-hard)",
+        f"{history.object_name(read)} {written} (repeated values make the problem NP-hard)",
     )
 
 
 @immutable
-class Found:
-    """What a check found in sessions.
+class SessionFindings:
+    """What a check of sessions found.
 
     Attributes
     ----------
-    violations: the first ones, root causes in front, each put into words only if it is shown.
-    total: how many there are.
-    reasons, tried, method, certificate, facts, remark, rests_on: as of `CheckResult`.
+    violations: the first few, root causes first. Each is built only if it is shown.
+    total: the number of all violations.
+    reasons, tried, method, certificate, facts, remark, rests_on: see `CheckResult`.
     """
 
     violations: Sequence[Callable[[], Violation]] = ()
@@ -192,17 +205,17 @@ class Found:
     rests_on: tuple[Statement, ...] = ()
 
 
-def result_of(history: SessionHistory, found: Found, method: str, repeated: bool = False) -> CheckResult:
-    """The result of a check: reads of what nobody wrote, and what it found. repeated: as of `session_check`."""
+def result_of(history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False) -> CheckResult:
+    """Combines what a check found with the reads of unwritten values. repeated: see `session_check`."""
     sessions, thin, most = history.sessions, history.thin_air(), history.execution.options.listed
     unwritten: list[Callable[[], Violation]] = [
         partial(history.unwritten, read, "ThinAirRead") for read in thin[:most].tolist()
     ]
-    violations = [*unwritten, *found.violations]
-    total = len(thin) + found.total
+    violations = [*unwritten, *findings.violations]
+    total = len(thin) + findings.total
     ambiguity = None if repeated else history.ambiguity
     reasons = [
-        why for why in (history.unjudged, history.undeclared, ambiguity, history.beginning, *found.reasons) if why
+        why for why in (history.unjudged, history.undeclared, ambiguity, history.beginning, *findings.reasons) if why
     ]
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
@@ -216,27 +229,27 @@ def result_of(history: SessionHistory, found: Found, method: str, repeated: bool
         violations=tuple(describe() for describe in violations[:most]),
         violations_total=total,
         reasons=tuple(reasons),
-        tried=found.tried,
-        method=found.method or method,
-        certificate=None if reasons or total else found.certificate,
-        facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **found.facts},
-        rests_on=(*((history.choice.text,) if history.choice else ()), *history.assumes, *found.rests_on),
-        remark=found.remark,
+        tried=findings.tried,
+        method=findings.method or method,
+        certificate=None if reasons or total else findings.certificate,
+        facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **findings.facts},
+        rests_on=(*((history.choice.text,) if history.choice else ()), *history.assumes, *findings.rests_on),
+        remark=findings.remark,
     )
 
 
 def session_check(
     name: str, method: str, repeated: bool = False, **more: Any
-) -> Callable[[Callable[[SessionHistory, Options], Found]], CheckFunction]:
-    """Registers a check of sessions. It needs that each client has one operation open at a time.
+) -> Callable[[Callable[[SessionHistory, Options], SessionFindings]], CheckFunction]:
+    """Registers a check of sessions. It applies only if each client has one operation open at a time.
 
-    Where values were written more than once, one choice of the writes that were read may show that all is well
-    (`guessed`); if it does not, nothing follows from it.
+    If a value was written more than once, the check first runs on one guess of which write each read saw.
+    If the guess passes, the history does. If it fails, nothing follows.
 
-    repeated: whether the check itself can decide then.
+    repeated: whether the check can decide histories with repeated values itself.
     """
 
-    def register(judge: Callable[[SessionHistory, Options], Found]) -> CheckFunction:
+    def register(judge: Callable[[SessionHistory, Options], SessionFindings]) -> CheckFunction:
         @wraps(judge)
         def check(execution: Execution, options: Options) -> CheckResult:
             history = execution.derive(session_history)
@@ -246,51 +259,53 @@ def session_check(
                 remark = f"{why}: sessions have no order"
                 return CheckResult(applicable=False, remark=remark, facts={"overlapping": why})
             if history.ambiguity and not history.unjudged:
-                other = execution.derive(guessed)
-                guess = result_of(other, judge(other, replace(options, budget_s=options.budget_s / GUESSING)), method)
+                other = execution.derive(guess_reads_from)
+                guess = result_of(
+                    other, judge(other, replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)), method
+                )
                 if guess.verdict is Verdict.HOLDS:
-                    return _as_guessed(guess, history, other)
-            found = result_of(history, judge(history, options), method, repeated)
-            if found.violations_total and len(early := first_reads(history)):
-                # What is wrong without these reads as well is wrong however the keys began.
+                    return _add_guess(guess, history, other)
+            result = result_of(history, judge(history, options), method, repeated)
+            if result.violations_total and len(early := first_reads(history)):
+                # A violation that remains without these reads does not depend on the initial values.
                 again = execution.assuming(session_history, partial(session_history, unread=early))
                 other = again.derive(session_history)
-                found = result_of(other, judge(other, options), method, repeated)
-                if not found.violations_total:
-                    cells, keys = cells_of(history), unique(history.keys[0][early]).tolist()
-                    reasons = (*found.reasons, initial_value_unknown(cells, keys))
-                    found = replace(found, reasons=reasons, certificate=None)
-            undecided = found.verdict is Verdict.UNKNOWN and [*map(code_of, found.reasons)] == [Why.AMBIGUOUS]
-            return replace(found, tried=(*found.tried, DISTINCT)) if undecided else found
+                result = result_of(other, judge(other, options), method, repeated)
+                if not result.violations_total:
+                    subhistories, keys = split_by_key(history), unique(history.keys[0][early]).tolist()
+                    reasons = (*result.reasons, initial_value_unknown(subhistories, keys))
+                    result = replace(result, reasons=reasons, certificate=None)
+            undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.AMBIGUOUS]
+            return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
 
         return client_check(name, applies, columns=("f", "value"), measured=True, **more)(check)
 
     return register
 
 
-def _as_guessed(found: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
-    """The result with the guess, which the certificate has with it."""
+def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
+    """Adds the guessed reads-from edges to a result and its certificate."""
     reads = np.flatnonzero(history.sessions.source == AMBIGUOUS)
     of, source = history.sessions.operation, other.sessions.source
-    certificate = found.certificate
+    certificate = result.certificate
     if certificate is not None and "omitted" not in certificate:
         matched = {history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None for r in reads}
         certificate = certificate | {"reads_from": matched}
     matched_by = f"{len(reads):,} reads of repeated values matched to the write recorded last before each"
     return replace(
-        found,
-        method=f"{found.method}; {matched_by}",
+        result,
+        method=f"{result.method}; {matched_by}",
         certificate=certificate,
-        facts={**found.facts, "reads_of_repeated_values": len(reads)},
+        facts={**result.facts, "reads_of_repeated_values": len(reads)},
     )
 
 
-def guessed(execution: Execution) -> SessionHistory:
-    """The history, with each read whose write is open given the one that was recorded last before its answer.
+def guess_reads_from(execution: Execution) -> SessionHistory:
+    """The history in which each ambiguous read saw the last write of its value that was recorded before its response.
 
-    Give each write a value of its own and each read that of the write chosen for it: what explains that history
-    explains this one. To try every choice is NP-hard. A read of what nobody had written yet is given the initial value
-    if it may be that, else the first write that follows. O(n log n); ask through `execution.derive`.
+    This is like giving every write a unique value, so any order that explains the guess explains the real history.
+    Trying every choice would be NP-hard. A read of a value that was not yet written gets the initial value if that
+    fits, and otherwise the next write. Use it through `execution.derive`. O(n log n).
     """
     history = execution.derive(session_history)
     sessions, operations = history.sessions, history.operations
@@ -300,7 +315,7 @@ def guessed(execution: Execution) -> SessionHistory:
     code = sessions.key.astype(np.int64) * values + sessions.value
     row = operations.row[sessions.operation]
     order = writes[order_by(code[writes], row[writes])]
-    # Places among the writes of each key and value: a sorted list of pairs, in which each read is looked up.
+    # Look each read up in a sorted list of (key and value, row) pairs of the writes.
     pairs = factorize(code)[1] * (len(execution.trace) + 1)
     asked = pairs[reads] + operations.completion[sessions.operation[reads]]
     at = np.searchsorted(pairs[order] + row[order], asked) - 1

@@ -60,7 +60,7 @@ class Counters:
             for amount in (np.minimum(changes.value, 0), np.maximum(changes.value, 0), changes.f == F.WRITE)
         )
         strange = ((first.value < low) | (first.value > high)) & before_changes(txns, first, changes)
-        return isin(self.reads.key, first.key[(sets == 0) & (strange | txns.began_anyhow)])
+        return isin(self.reads.key, first.key[(sets == 0) & (strange | txns.any_initial)])
 
 
 def sums(amounts: Int64, since: Int64) -> Int64:

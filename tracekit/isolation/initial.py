@@ -40,13 +40,13 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
     values[elements] = NIL
     if txns.began_with is not None:
         return Initial(values)
-    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.began_anyhow | ~isin(steps.key, elements))]
+    reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
     reads = reads[order_by(txns.end[reads.txn])]
     first = _first_reads(txns, reads, steps[steps.f == F.WRITE])
     seen = unique(first.value)
     if (seen == NIL).all():
         return Initial(values, known=len(seen) > 0)
-    if len(seen) > 1 and not txns.began_anyhow:
+    if len(seen) > 1 and not txns.any_initial:
         why = f"with a read of a value that nobody had written; {ADVICE}"
         txns.set_aside(first.txn[first.value != NIL], why, Why.UNDECLARED)
     if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # a scan may have seen that a key was absent
@@ -63,7 +63,7 @@ def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:
     written, early = _first_written(txns, reads, writes), before_changes(txns, reads, writes)
     unwritten, premature = written == NEVER, txns.committed_by[reads.txn] < written
     shows = early & unwritten
-    if txns.began_anyhow:
+    if txns.any_initial:
         shows = unwritten | (early & premature)
     elif not (reads.value[early & premature] == NIL).any():
         # No key began empty. Still, a single read of a later write is rather an anomaly; but stores do begin with 0.
@@ -78,7 +78,7 @@ def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:
 def _first_written(txns: Transactions, reads: Steps, writes: Steps) -> Int64:
     """For each read: when the first transaction began that wrote its value to its key; `NEVER` if none did."""
     began = txns.start
-    if txns.began_anyhow:  # a guess does no harm: without invocations, the order of the answers will do
+    if txns.any_initial:  # a guess does no harm: without invocations, the order of the answers will do
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
         looked = reads.by("at").first("txn", "key")
         write, read = writes.join(looked, "txn", "key", "value")

@@ -127,7 +127,7 @@ class Transactions:
         self._read_steps(items, txn, members, np.flatnonzero(~listed))
         self._note_unreadable(listed)
         declared = choice.initial if choice else None
-        self.began_anyhow, self.nil_says_nothing = declared == "any", bool(choice and choice.nil_any)
+        self.any_initial, self.nil_says_nothing = declared == "any", bool(choice and choice.nil_any)
         self.began_with = (
             None if declared in (None, "any") else NIL if declared == "null" else self.values.code(str(declared))
         )

@@ -24,7 +24,7 @@ from tracekit.results import CheckResult, Violation
 EMPTY = Statement(
     Assumed.INITIAL_VALUE, "initial state: empty, counters at 0 (assumed; else say --model rw-register:initial=VALUE)"
 )
-CERTIFIED = 100_000
+MAX_CERTIFIED = 100_000
 """Of more transactions the commit order is not written down."""
 
 
@@ -133,7 +133,7 @@ def _violations(versions: Versions, anomalies: dict[str, Anomalies], decision: D
 def _certificate(versions: Versions, decision: Decision) -> dict[str, Any] | None:
     """Transactions in the order of their commits; under snapshots also how many of them each one sees."""
     txns, nodes = versions.txns, decision.graph.nodes
-    if decision.order is None or len(txns) > CERTIFIED:
+    if decision.order is None or len(txns) > MAX_CERTIFIED:
         return None
     place, order = places(decision.order), np.flatnonzero(~txns.failed if versions.vague else versions.committed[:-1])
     order = order[np.argsort(place[nodes.commit(order)])]

@@ -83,7 +83,7 @@ class Versions:
         """The anomalies of committed transactions that nothing unknown may explain."""
         txns, reader = self.txns, self.txns.steps.txn[found.at]
         found, reader = found[self.committed[reader]], reader[self.committed[reader]]
-        if name == "garbage-read" and txns.began_anyhow:
+        if name == "garbage-read" and txns.any_initial:
             why = "that read elements which a list may have had at first; record them as appends"
             txns.set_aside(reader, why, Why.EVENTS_MISSING)
             return found[:0]

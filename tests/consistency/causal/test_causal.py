@@ -10,7 +10,7 @@ from tests.consistency.programs import program, programs, rows_of, trace_of
 from tests.oracle.causal import Op, Program, is_cc, is_ccv, is_cm
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.consistency.causal.arbitration import arbitrated
+from tracekit.consistency.causal.arbitration import find_arbitration
 from tracekit.consistency.causal.order import ALL, CausalOrder, chains_of, chains_with_clocks, lists
 from tracekit.consistency.causal.saturation import saturate, with_conflicts
 from tracekit.execution import Budget, Execution, Options
@@ -152,7 +152,7 @@ def test_the_compiled_kernels_say_the_same(sessions: list[list[Op]]) -> None:
         whole = saturate(everything, everything.readers, ALL, everything.branches, Budget(60), total=True)
         asked = Execution(execution.trace)
         asked.derive(chains_of).__dict__["kernels"] = module
-        order = arbitrated(asked)
+        order = find_arbitration(asked)
         causal = CausalOrder(chains, chains.branches, ALL, heads, linked, clocks, cursor, waits, "")
         stale = [] if causal.cyclic else causal.overwritten().tolist()
         conflicts = None if causal.cyclic else len(with_conflicts(causal).edges)

@@ -18,9 +18,9 @@ from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.consistency.cells import of_keys
-from tracekit.consistency.linearizability.containers import judge as containers
-from tracekit.consistency.linearizability.search import judge as search
+from tracekit.consistency.linearizability.containers import distinct
+from tracekit.consistency.linearizability.search import exhaustive
+from tracekit.consistency.subhistories import of_keys
 from tracekit.execution import Budget, Execution
 from tracekit.inputs.reading import read_traces
 from tracekit.results import Verdict
@@ -119,15 +119,15 @@ def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> 
     rng = random.Random(5)
     several = [unique_history(model, rng, most=12, peeks=model != "stack") for _ in range(60)]
     keys = [k for k, ops in enumerate(several) for _ in ops]
-    cells = cells_of_ops([op for ops in several for op in ops], model, keys)
-    chosen = containers.decidable(cells)
+    subhistories = cells_of_ops([op for ops in several for op in ops], model, keys)
+    chosen = distinct.decidable(subhistories)
     assert chosen.sum() > 40
-    cells = of_keys(cells, chosen)
-    interpreted, compiled = (containers.decide(cells, scale) for scale in (1, 10**6))
+    subhistories = of_keys(subhistories, chosen)
+    interpreted, compiled = (distinct.decide(subhistories, scale) for scale in (1, 10**6))
     assert interpreted.declined == compiled.declined and interpreted.broken.keys() == compiled.broken.keys()
     for key, broken in interpreted.broken.items():
         assert broken.describe(Budget(60)) == compiled.broken[key].describe(Budget(60))
-    searched = search.decide(cells, Budget(60))
+    searched = exhaustive.decide(subhistories, Budget(60))
     judged = set(np.flatnonzero(chosen)) - interpreted.declined
     assert not searched.undecided and len(interpreted.declined) < 20
     assert set(interpreted.broken) == set(searched.broken) & judged and interpreted.broken

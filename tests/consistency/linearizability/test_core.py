@@ -110,18 +110,18 @@ def test_states_before_a_cut_are_all_that_are_possible_and_break() -> None:
         ops = [op if op.outcome == "ok" else replace(op, end=None) for op in ops]
         if not ops or not any(op.outcome == "ok" for op in ops):
             continue
-        cells = cells_of_ops(ops, "cas-register")
-        of = [int(cells.history.client(o)[1:]) for o in range(len(cells.history.operations))]
-        sweep = Sweep.of_one_key(cells, MEMORY)
+        subhistories = cells_of_ops(ops, "cas-register")
+        of = [int(subhistories.history.client(o)[1:]) for o in range(len(subhistories.history.operations))]
+        sweep = Sweep.of_one_key(subhistories, MEMORY)
         for _, stuck in sweep.run(Budget(60), 1) if sweep else ():
             assert isinstance(stuck, Stuck)
-            core = core_of(cells, stuck, Budget(60), 1, nearest=2)
+            core = core_of(subhistories, stuck, Budget(60), 1, nearest=2)
             assert core is not None and core.minimal
             seen += 1
             cuts += core.completed > 0
-            text = cells.actions.values.text
+            text = subhistories.actions.values.text
             states = {None if s == 0 else int(text(s)) for s in core.states}
-            place = {int(e): of[int(cells.actions.operation[e])] for e in range(len(cells.key))}
+            place = {int(e): of[int(subhistories.actions.operation[e])] for e in range(len(subhistories.key))}
             kept = [ops[place[e]] for e in core.entries]
             doomed = kept[-1]
             assert doomed.end is not None and doomed.start is not None

@@ -18,7 +18,7 @@ from tests.corpora import corpus, manifest
 from tests.oracle.linearizability import Op
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.consistency.linearizability.search import sweep as search_sweep
+from tracekit.consistency.linearizability.search import sweep
 from tracekit.execution import Budget
 from tracekit.pages import HEADINGS
 from tracekit.registry import checks, formats
@@ -136,9 +136,9 @@ def test_all_are_counted_and_twenty_listed() -> None:
 
 @examples(120)
 @given(st.lists(histories(("read", "write", "cas"), values=(1, 2), most=4), min_size=1, max_size=3), st.randoms())
-def test_keys_are_judged_one_by_one(cells: list[list[Op]], random: Any) -> None:
-    alone = [judge(trace_of(ops), "cas-register:initial=nil").verdict for ops in cells if relevant(ops)]
-    tagged = [(op, key) for key, ops in enumerate(cells) if relevant(ops) for op in ops]
+def test_keys_are_judged_one_by_one(subhistories: list[list[Op]], random: Any) -> None:
+    alone = [judge(trace_of(ops), "cas-register:initial=nil").verdict for ops in subhistories if relevant(ops)]
+    tagged = [(op, key) for key, ops in enumerate(subhistories) if relevant(ops) for op in ops]
     random.shuffle(tagged)  # other processes, other rows: the same history
     if not alone:
         return
@@ -258,15 +258,15 @@ def test_histories_of_knossos_and_porcupine_get_the_expected_verdict(entry: dict
 def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPatch) -> None:
     calls = [("write", 1, 0, 1), ("write", 2, 2, 3), ("write", 1, 4, 5), ("read", 2, 6, 7)]
     ops = [Op(f, v if f == "write" else None, v if f == "read" else None, "ok", s, e) for f, v, s, e in calls]
-    advance, keys = search_sweep.Sweep._advance, iter(range(2))
+    advance, keys = sweep.Sweep._advance, iter(range(2))
 
-    def interrupted(sweep: search_sweep.Sweep, budget: Budget, scale: int) -> tuple[int, str]:
+    def interrupted(sweep: sweep.Sweep, budget: Budget, scale: int) -> tuple[int, str]:
         if next(keys):
             raise KeyboardInterrupt
         return advance(sweep, budget, scale)
 
-    monkeypatch.setattr(search_sweep.Sweep, "_advance", interrupted)
-    monkeypatch.setattr("tracekit.consistency.linearizability.search.judge.core_of", lambda *arguments: None)
+    monkeypatch.setattr(sweep.Sweep, "_advance", interrupted)
+    monkeypatch.setattr("tracekit.consistency.linearizability.search.exhaustive.core_of", lambda *arguments: None)
     monkeypatch.setattr("tracekit.consistency.linearizability.check.operations_around", lambda *arguments: None)
     result = analyze(
         trace_of([*ops, *ops, ops[0]], ["a"] * 4 + ["b"] * 5, clock="true_time_ns"), check=["consistency.linearizable"]

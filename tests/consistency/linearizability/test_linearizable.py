@@ -14,11 +14,10 @@ from tests.consistency.histories import cells_of_ops, empty, histories, trace_of
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.consistency.cells import without_unobserved
 from tracekit.consistency.findings import Undecided
-from tracekit.consistency.linearizability.search import judge as search
-from tracekit.consistency.linearizability.search import narrow as search_narrow
+from tracekit.consistency.linearizability.search import exhaustive, narrow
 from tracekit.consistency.linearizability.search.sweep import Sweep, open_at_once
+from tracekit.consistency.subhistories import without_unobserved
 from tracekit.execution import Budget, Options
 from tracekit.inputs.reading import read_trace
 from tracekit.results import CheckResult, Verdict
@@ -109,8 +108,8 @@ def test_an_absent_key_reads_as_null_or_as_empty(ops: list[Op]) -> None:
 @examples(100)
 @given(histories(("read", "write", "cas", "append"), values=("a", "ab", "b"), most=7))
 def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
-    cells = without_unobserved(cells_of_ops(ops, "kv"))
-    interpreted, compiled = (search.decide(cells, Budget(60), scale=scale) for scale in (1, 10**9))
+    subhistories = without_unobserved(cells_of_ops(ops, "kv"))
+    interpreted, compiled = (exhaustive.decide(subhistories, Budget(60), scale=scale) for scale in (1, 10**9))
     assert interpreted.methods == compiled.methods and interpreted.facts == compiled.facts
     assert {key: order.tolist() for key, order in interpreted.orders.items()} == {
         key: order.tolist() for key, order in compiled.orders.items()
@@ -123,26 +122,26 @@ def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
 @given(histories(("read", "write", "cas"), values=(1, 2, 3), most=8))
 def test_configurations_are_bounded_by_what_is_open_at_once(ops: list[Op]) -> None:
     """One value, k operations open at once: 2^k frontiers, and at each the value of one of k last writes, or none."""
-    cells = cells_of_ops(ops, "cas-register")
-    widest = int(open_at_once(cells).max())
-    assert search.decide(cells, Budget(60)).facts.get("configurations", 1) <= 2**widest * (widest + 1)
+    subhistories = cells_of_ops(ops, "cas-register")
+    widest = int(open_at_once(subhistories).max())
+    assert exhaustive.decide(subhistories, Budget(60)).facts.get("configurations", 1) <= 2**widest * (widest + 1)
 
 
 @MANY
 @given(histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False), st.sampled_from((1, 2, 9)))
 def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
     """Also where nearly all are left out at first: what then fails is not believed."""
-    cells = cells_of_ops(ops, "cas-register")
-    if not len(cells.key):
+    subhistories = cells_of_ops(ops, "cas-register")
+    if not len(subhistories.key):
         return
-    alone = Sweep(cells, int(open_at_once(cells).max()), logged=True)
+    alone = Sweep(subhistories, int(open_at_once(subhistories).max()), logged=True)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(search_narrow, "NARROW", 1)
-        patch.setattr(search_narrow, "EVERY", every)
-        found = search_narrow.follow(alone, Budget(60), 1)
+        patch.setattr(narrow, "BEAM_WIDTH", 1)
+        patch.setattr(narrow, "CHECKPOINT_EVERY", every)
+        found = narrow.follow(alone, Budget(60), 1)
     assert (found is None) == linearizable(ops) and not isinstance(found, Undecided)
     for _, order in alone.orders():
-        assert explains([ops[int(cells.history.event(i).partition(":")[0][1:])] for i in order.tolist()])
+        assert explains([ops[int(subhistories.history.event(i).partition(":")[0][1:])] for i in order.tolist()])
 
 
 def test_a_hundred_clients_of_one_register_are_decided(tmp_path: Path) -> None:

@@ -10,9 +10,8 @@ import pytest
 from tests.consistency.histories import cells_of_ops, object_history, text
 from tests.consistency.linearizability.test_linearizable import judge
 from tests.oracle.linearizability import Op
-from tracekit.consistency.cells import Cells
-from tracekit.consistency.linearizability.search import judge as search
-from tracekit.consistency.linearizability.search import sweep as search_sweep
+from tracekit.consistency.linearizability.search import exhaustive, sweep
+from tracekit.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.kernels import linearizability_search as layout
@@ -33,8 +32,8 @@ class Asked(Budget):
 def one_step_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """The kernel stops after every step, and the clock is looked at."""
     for name in ("linearizability_search", "linearizability_transitions"):
-        search_sweep.kernels(name, work=1)
-    real = search_sweep.kernels
+        sweep.kernels(name, work=1)
+    real = sweep.kernels
 
     class Slow:
         def __init__(self, run: Any) -> None:
@@ -47,12 +46,12 @@ def one_step_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
             progress[layout.STEPS] = 1
             return int(self.run.advance(progress, *others))
 
-    monkeypatch.setattr(search_sweep, "kernels", lambda name, work: Slow(real(name, work=1)))
+    monkeypatch.setattr(sweep, "kernels", lambda name, work: Slow(real(name, work=1)))
 
 
-def follows(cells: Cells, state: int, entry: int) -> set[int]:
+def follows(subhistories: Subhistories, state: int, entry: int) -> set[int]:
     """The states after an operation, by its guard and effect."""
-    a = cells.actions
+    a = subhistories.actions
     if a.calls is not None:
         after = a.values.successors(state, int(a.argument[entry]))
         return set(after) if a.effect[entry] == COMPUTED else {state} if after else set()
@@ -77,17 +76,17 @@ def test_what_was_got_through_has_that_linearization(model: str) -> None:
     rng, seen = random.Random(4), 0
     for _ in range(150):
         ops = crowded(rng) if model == "cas-register" else object_history(model, rng, most=8)
-        cells = cells_of_ops(ops, model)
-        for left in search.decide(cells, Asked(rng.randint(1, 12))).undecided.values():
+        subhistories = cells_of_ops(ops, model)
+        for left in exhaustive.decide(subhistories, Asked(rng.randint(1, 12))).undecided.values():
             seen += 1
-            events, a = search_sweep.timeline(cells)[: left.decided].tolist(), cells.actions
+            events, a = sweep.timeline(subhistories)[: left.decided].tolist(), subhistories.actions
             order = [a.operation.tolist().index(operation) for operation in left.order]
             assert {e >> 1 for e in events if e & 1} <= set(order) <= {e >> 1 for e in events}
             assert len(set(order)) == len(order)
             assert not any(a.end[later] < a.start[first] for k, first in enumerate(order) for later in order[k + 1 :])
             states = {0}
             for entry in order:
-                states = {after for state in states for after in follows(cells, state, entry)}
+                states = {after for state in states for after in follows(subhistories, state, entry)}
             assert states, (ops, order)
     assert seen > 50
 

@@ -105,8 +105,8 @@ class Asked(Budget):
 def test_a_queue_that_runs_out_of_time_within_one_event_is_left() -> None:
     ops = [Op("enqueue", 1 + i % 2, None, "ok", 0, 9) for i in range(6)]
     ops += [Op("dequeue", None, 1 + i % 2, "ok", 2, 20 + i) for i in range(6)]
-    cells = cells_of_ops(ops, "queue")
-    ends = [queues.Queue(cells, 0, Asked(n)).run() for n in range(1, 400)]
+    subhistories = cells_of_ops(ops, "queue")
+    ends = [queues.Queue(subhistories, 0, Asked(n)).run() for n in range(1, 400)]
     assert ends[-1] is None and isinstance(ends[0], Undecided)
     assert not any(isinstance(end, Broken) for end in ends)
     asked = sum(end is not None for end in ends)

@@ -16,7 +16,7 @@ from tests.oracle.staleness import Timed, behind, least_k
 from tests.strategies import examples
 from tracekit.analysis import analyze
 from tracekit.base.words import duration
-from tracekit.consistency.staleness import measure as staleness_measure
+from tracekit.consistency.staleness import measure
 from tracekit.consistency.staleness.check import bounded_staleness
 from tracekit.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
@@ -245,7 +245,7 @@ def test_one_and_two_atomic_by_all_orders(ops: list[Timed], k: int) -> None:
     answers = []
     for work in (0, 10**9):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(staleness_measure, "kernels", lambda name, work, fixed=work: kernels(name, fixed))
+            patch.setattr(measure, "kernels", lambda name, work, fixed=work: kernels(name, fixed))
             answers.append(found._is_atomic(k))
     assert answers == [int(exact <= k)] * 2
 
@@ -255,7 +255,7 @@ def test_a_search_that_takes_too_long_leaves_the_bounds() -> None:
     found, _ = measured(ops)
     assert found.k == (2, 2)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(staleness_measure, "MOST_STEPS", 0)
+        patch.setattr(measure, "MAX_STEPS", 0)
         again, _ = measured(ops)
         assert again.k == (1, again.most_versions) != (1, 1)
 

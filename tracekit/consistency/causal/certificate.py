@@ -1,7 +1,7 @@
-"""Orders that show why a history is allowed, written out for short ones: for HOLDS what a witness is for VIOLATED.
+"""Certificates for short histories: orders that prove HOLDS, as a witness proves VIOLATED.
 
-Each is an order of writes, or of a session's reads among them, in which every read can be looked up. They come from an
-order that saturation left without a cycle: what must come before a node is emitted before it, and nothing else is.
+A certificate lists the writes, and sometimes one session's reads among them, so that each read can be checked by hand.
+It is a topological sort of the saturated order that emits each node as late as possible.
 """
 
 from __future__ import annotations
@@ -14,25 +14,25 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
 from tracekit.consistency.causal.order import ALL, Chains
-from tracekit.consistency.findings import CERTIFIED
+from tracekit.consistency.findings import MAX_CERTIFIED
 
 Lists = tuple[NDArray[np.int32], NDArray[np.int32]]
-"""What leads into each node beside chains and reads-from, as `tracekit.kernels.causal` has it."""
+"""The incoming edges of each node, other than chain and reads-from edges. See `tracekit.kernels.causal`."""
 
-MOST_LISTED = 10_000
-"""The orders of all sessions may list so many operations."""
+MAX_VIEW_OPERATIONS = 10_000
+"""The views of all sessions together may list this many operations."""
 
 
-def omitted(kind: str, operations: int, sessions: int = 1) -> dict[str, Any] | None:
-    """What stands for an order that would be too long; None where it is short."""
-    if operations <= CERTIFIED and operations * sessions <= MOST_LISTED:
+def omission(kind: str, operations: int, sessions: int = 1) -> dict[str, Any] | None:
+    """The placeholder for a certificate that would be too long; None if it is short enough."""
+    if operations <= MAX_CERTIFIED and operations * sessions <= MAX_VIEW_OPERATIONS:
         return None
     each = f" for each of {sessions} sessions" if sessions > 1 else ""
     return {"kind": kind, "omitted": f"{operations} operations{each}: too many to list; the check derives it again"}
 
 
-def emitted(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> list[int]:
-    """Nodes after all that must come before them, following the targets' order where that is free. O(edges)."""
+def topological_sort(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> list[int]:
+    """Lists the targets in their order, each preceded by whatever must come before it. O(edges)."""
     out: list[int] = []
     known = set[int]()
     for target in targets:
@@ -53,39 +53,41 @@ def emitted(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> l
 
 
 def order_of_writes(kind: str, chains: Chains, lists: Lists, reader: int) -> dict[str, Any]:
-    """One order of all writes that keeps an order without cycles."""
+    """A total order of all writes that extends an acyclic order."""
     nodes = order_by(_rows(chains))
-    short = len(nodes) <= CERTIFIED
-    return writes_in(kind, chains, emitted(nodes.tolist(), _before(chains, lists, reader)) if short else nodes)
+    short = len(nodes) <= MAX_CERTIFIED
+    return writes_in(kind, chains, topological_sort(nodes.tolist(), _before(chains, lists, reader)) if short else nodes)
 
 
 def writes_in(kind: str, chains: Chains, order: Sequence[int] | NDArray[np.int64]) -> dict[str, Any]:
-    """The writes among all nodes, in their order."""
+    """The certificate that lists the writes of an order of all nodes."""
     write = chains.history.sessions.write[chains.entry]
-    left_out = omitted(kind, len(order))
+    left_out = omission(kind, len(order))
     return left_out or {"kind": kind, "order": _events(chains, [int(u) for u in order if write[u]])}
 
 
 def views(kind: str, chains: Chains, lists: dict[int, Lists], reader: int | None, whole: bool) -> dict[str, Any]:
-    """For each session an order of writes and its own reads in which these return the last write of their key.
+    """For each session, an order of writes and its own reads in which each read returns the latest write.
 
-    What comes before a read in the saturated order has the write that it read last of its key, so the session's
-    operations are taken one after the other, each behind what must come before it and no more.
+    Among the predecessors of a read in the saturated order, the write that it saw is the last of its key. So it is
+    enough to emit the session's operations in turn, each after its predecessors and nothing else.
 
     Parameters
     ----------
-    lists: by chain that reads, the edges of its saturated order.
-    reader: whose reads come after their writes; None: those of the session itself.
-    whole: whether writes that nothing puts before the session's last operation follow at the end.
+    lists: the edges of the saturated order of each chain that reads.
+    reader: whose reads-from edges count; None for those of the session itself.
+    whole: whether to append the writes that do not precede the session's last operation.
     """
-    left_out = omitted(kind, len(chains.nodes), len(lists))
+    left_out = omission(kind, len(chains.nodes), len(lists))
     if left_out:
         return left_out
     write, out = chains.history.sessions.write[chains.entry], {}
     rest = np.flatnonzero(write)[order_by(_rows(chains)[write])].tolist() if whole else []
     for chain, own in lists.items():
         first, last = chains.span(chain)
-        order = emitted([*range(first, last), *rest], _before(chains, own, chain if reader is None else reader))
+        order = topological_sort(
+            [*range(first, last), *rest], _before(chains, own, chain if reader is None else reader)
+        )
         out[chains.client(chain)] = _events(chains, [u for u in order if write[u] or first <= u < last])
     return {"kind": kind, "views": out}
 

@@ -1,7 +1,7 @@
-"""The checks of causal consistency and PRAM: CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza, POPL 2017.
+"""Checks of causal consistency and PRAM: CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza, POPL 2017.
 
-Each client's operations are a chain. Causal order comes first; then what reads force beyond it, until nothing is new or
-something would have to come before itself. PRAM is CM with each client's own order in place of causality.
+Each client's operations form a chain. The checks compute causal order, then add the edges that reads force until
+nothing changes or a cycle appears. PRAM is CM with program order in place of causal order.
 """
 
 from __future__ import annotations
@@ -16,51 +16,51 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32, order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.consistency.causal.arbitration import arbitrated
+from tracekit.consistency.causal.arbitration import find_arbitration
 from tracekit.consistency.causal.certificate import Lists, order_of_writes, views, writes_in
 from tracekit.consistency.causal.order import ALL, NOBODY, SESSIONS, CausalOrder, Chains, causal_order_of, chains_of
 from tracekit.consistency.causal.saturation import Saturated, saturate, with_conflicts
-from tracekit.consistency.causal.witness import Story
-from tracekit.consistency.findings import CERTIFIED
+from tracekit.consistency.causal.witness import WitnessBuilder
+from tracekit.consistency.findings import MAX_CERTIFIED
 from tracekit.consistency.history import READS_FROM
-from tracekit.consistency.session_history import Found, SessionHistory, session_check
+from tracekit.consistency.session_history import SessionFindings, SessionHistory, session_check
 from tracekit.execution import Budget, Execution, Options
 from tracekit.results import Violation
 
 
 @session_check("consistency.causal", "causal order and overwritten reads (bad patterns of CC)")
-def causal(history: SessionHistory, options: Options) -> Found:
+def causal(history: SessionHistory, options: Options) -> SessionFindings:
     """Nobody sees an effect without its cause: each read fits the operations that came before it causally."""
 
-    def nothing_more(order: CausalOrder) -> Found:
-        """CC has no other patterns; any order of the writes that causality allows explains each read alone."""
+    def nothing_more(order: CausalOrder) -> SessionFindings:
+        """CC forbids nothing else: any order of writes that extends causal order explains each single read."""
         lists = order.heads, order.linked
-        return Found(certificate=order_of_writes("causal-order", order.chains, lists, order.reader))
+        return SessionFindings(certificate=order_of_writes("causal-order", order.chains, lists, order.reader))
 
-    return _arbitrated(history, "causal-order") or _caused(history, nothing_more)
+    return _try_recorded_order(history, "causal-order") or _check_causal_order(history, nothing_more)
 
 
 @session_check("consistency.causal-convergence", "causal order and conflicts (bad patterns of CCv)")
-def convergence(history: SessionHistory, options: Options) -> Found:
+def convergence(history: SessionHistory, options: Options) -> SessionFindings:
     """Causal consistency, and all clients order conflicting writes alike."""
 
-    def conflicts(order: CausalOrder) -> Found:
-        found = with_conflicts(order)
-        if found.cyclic:
+    def conflicts(order: CausalOrder) -> SessionFindings:
+        saturated = with_conflicts(order)
+        if saturated.cyclic:
             why = "no single order of these writes fits that"
-            return Found((partial(_cycle, order.chains, found, "CyclicCF", why),), 1)
-        assert found.lists is not None
-        certificate = order_of_writes("arbitration", order.chains, found.lists, NOBODY)
-        return Found(certificate=certificate)
+            return SessionFindings((partial(_describe_cycle, order.chains, saturated, "CyclicCF", why),), 1)
+        assert saturated.lists is not None
+        certificate = order_of_writes("arbitration", order.chains, saturated.lists, NOBODY)
+        return SessionFindings(certificate=certificate)
 
-    return _arbitrated(history, "arbitration") or _caused(history, conflicts)
+    return _try_recorded_order(history, "arbitration") or _check_causal_order(history, conflicts)
 
 
 @session_check("consistency.causal-memory", "saturation at each session's last operation (bad patterns of CM)")
-def memory(history: SessionHistory, options: Options) -> Found:
+def memory(history: SessionHistory, options: Options) -> SessionFindings:
     """Causal consistency, and each client's reads fit together: it never has to forget what it saw."""
 
-    def views_of(order: CausalOrder) -> Found:
+    def views_of(order: CausalOrder) -> SessionFindings:
         def view(chain: int, budget: Budget) -> Saturated:
             return saturate(order.chains, [chain], order.reader, order.extra, budget, _past(order, chain))
 
@@ -68,17 +68,17 @@ def memory(history: SessionHistory, options: Options) -> Found:
             return views("causal-views", order.chains, lists, order.reader, whole=False)
 
         words = "{who} cannot have seen these writes in any one order", "what {who} read besides puts"
-        return _one_by_one(order.chains, options, view, certificate, ("CyclicHB", "WriteHBInitRead"), words)
+        return _check_each_view(order.chains, options, view, certificate, ("CyclicHB", "WriteHBInitRead"), words)
 
-    return _caused(history, views_of)
+    return _check_causal_order(history, views_of)
 
 
 @session_check("consistency.pram", "saturation of each session's own view")
-def pram(history: SessionHistory, options: Options) -> Found:
+def pram(history: SessionHistory, options: Options) -> SessionFindings:
     """Every client sees the writes of each other client in the order in which that client made them."""
     chains = history.execution.derive(chains_of)
     if large := chains.too_large():
-        return Found(reasons=(large,))
+        return SessionFindings(reasons=(large,))
 
     def view(chain: int, budget: Budget) -> Saturated:
         return saturate(chains, [chain], chain, chains.branches, budget)
@@ -88,41 +88,44 @@ def pram(history: SessionHistory, options: Options) -> Found:
         "what {who} read besides, and the clients' own orders, put",
     )
     certificate = partial(views, "views", chains, reader=None, whole=True)
-    return _one_by_one(chains, options, view, certificate, ("CyclicPRAM", "WritePRAMInitRead"), words)
+    return _check_each_view(chains, options, view, certificate, ("CyclicPRAM", "WritePRAMInitRead"), words)
 
 
-def _arbitrated(history: SessionHistory, kind: str) -> Found | None:
-    """What holds since one order of the writes explains every read; None where the recorded one does not."""
-    order = history.execution.derive(arbitrated)
+def _try_recorded_order(history: SessionHistory, kind: str) -> SessionFindings | None:
+    """The result if the recorded order of writes explains every read, else None."""
+    order = history.execution.derive(find_arbitration)
     if order is None:
         return None
     chains = history.execution.derive(chains_of)
-    return Found(certificate=writes_in(kind, chains, order), rests_on=(SESSIONS,))
+    return SessionFindings(certificate=writes_in(kind, chains, order), rests_on=(SESSIONS,))
 
 
-def _caused(history: SessionHistory, beyond: Callable[[CausalOrder], Found]) -> Found:
-    """What contradicts causal order itself; where nothing does, what one of the checks finds beyond that."""
+def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder], SessionFindings]) -> SessionFindings:
+    """Reports violations of causal order itself. If there are none, runs the part that is specific to one check."""
     order = history.execution.derive(causal_order_of)
     chains, doubts = order.chains, (order.doubt,) if order.doubt else ()
     if large := chains.too_large():
-        return Found(reasons=(large,))
+        return SessionFindings(reasons=(large,))
     if order.cyclic:
         why = "no order of causes and effects fits that"
-        cycle = partial(Story(chains, order.edges).cycle, "CyclicCO", why, order.cursor, order.waits)
-        return Found((cycle,), 1, doubts, rests_on=(order.words,))
+        cycle = partial(WitnessBuilder(chains, order.edges).cycle, "CyclicCO", why, order.cursor, order.waits)
+        return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
     wrong = history.execution.derive(overwritten_reads)
     if len(wrong):
-        stale = [partial(_stale, order, *pair) for pair in wrong[: history.execution.options.listed].tolist()]
-        return Found(stale, len(wrong), doubts, rests_on=(order.words,))
-    found = beyond(order)
-    certificate = found.certificate if order.reader == ALL else None
-    return replace(found, reasons=doubts + found.reasons, rests_on=(order.words,), certificate=certificate)
+        stale = [
+            partial(_describe_stale_read, order, *pair) for pair in wrong[: history.execution.options.listed].tolist()
+        ]
+        return SessionFindings(stale, len(wrong), doubts, rests_on=(order.words,))
+    result = beyond(order)
+    certificate = result.certificate if order.reader == ALL else None
+    return replace(result, reasons=doubts + result.reasons, rests_on=(order.words,), certificate=certificate)
 
 
 def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
-    """int64, shape (m, 2): reads that causal order contradicts and the write that shows it, in file order.
+    """int64, shape (m, 2): each read that contradicts causal order, and the write that shows it, in file order.
 
-    The write overwrote what was read; or it is the one read, and comes after the read (where messages alone order).
+    That write overwrote the value that was read. If only messages define causality, it can also be the write that was
+    read, when it comes after the read.
     """
     order = execution.derive(causal_order_of)
     nodes = order.chains.nodes
@@ -138,74 +141,75 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
     return np.stack([wrong, culprit[wrong]], axis=1)
 
 
-def _stale(order: CausalOrder, read: int, write: int) -> Violation:
-    """WriteCORead or WriteCOInitRead, or a read of what is written only after it."""
+def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation:
+    """The violation WriteCORead or WriteCOInitRead, or a read of a value that was written only later."""
     history, of, source = order.chains.history, order.chains.operation, int(order.chains.nodes[read, 2])
-    story, saw, who = Story(order.chains, order.edges), history.did(of[read]), history.who(of[write])
+    builder, saw, who = WitnessBuilder(order.chains, order.edges), history.did(of[read]), history.who(of[write])
     if source == write:
-        return story.pair("CyclicCO", f"{saw}, but {who} wrote it only after that.", [(read, write)],
+        return builder.pair("CyclicCO", f"{saw}, but {who} wrote it only after that.", [(read, write)],
                           [(write, read, READS_FROM)])  # fmt: skip
     known = "it had already" if who == history.who(of[read]) else f"already knew that {who} had"
     if source < 0:
         text = f"{saw}, but {known} written {history.value(of[write])}."
-        return story.pair("WriteCOInitRead", text, [(write, read)])
+        return builder.pair("WriteCOInitRead", text, [(write, read)])
     text = f"{saw}, but {known} replaced it by {history.value(of[write])}."
-    return story.pair("WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)])
+    return builder.pair("WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)])
 
 
-def _cycle(chains: Chains, found: Saturated, anomaly: str, why: str) -> Violation:
-    return Story(chains, found.edges).cycle(anomaly, why, found.cursor, found.waits)
+def _describe_cycle(chains: Chains, saturated: Saturated, anomaly: str, why: str) -> Violation:
+    return WitnessBuilder(chains, saturated.edges).cycle(anomaly, why, saturated.cursor, saturated.waits)
 
 
-def _one_by_one(
+def _check_each_view(
     chains: Chains,
     options: Options,
     view: Callable[[int, Budget], Saturated],
     certificate: Callable[[dict[int, Lists]], Any],
     anomalies: tuple[str, str],
     words: tuple[str, str],
-) -> Found:
-    """Judges each client that reads by a view of its own.
+) -> SessionFindings:
+    """Judges each reading client by its own view.
 
     Parameters
     ----------
-    view: the least order that has what the reads of one chain force; certificate: from those that have no cycle.
-    anomalies, words: where the view has a cycle, and where a read of an initial value comes after a write.
+    view: computes the least order that contains what one chain's reads force.
+    certificate: builds the certificate from the acyclic views.
+    anomalies, words: the name and wording for a cycle, and for a read of an initial value that follows a write.
     """
-    budget, rounds, left, lists = Budget(options.budget_s), 0, list[int](), dict[int, Lists]()
+    budget, rounds, unfinished, lists = Budget(options.budget_s), 0, list[int](), dict[int, Lists]()
     broken: list[Callable[[], Violation]] = []
     for chain in chains.readers:
-        found = view(chain, budget)
-        rounds = max(rounds, found.rounds)
-        if not found.finished:
-            left.append(chain)
-        elif found.cyclic or found.missed:
-            broken.append(partial(_own_view, chains, chain, found, anomalies, words))
-        elif found.lists is not None and len(chains.nodes) <= CERTIFIED:
-            lists[chain] = found.lists
-    names = ", ".join(chains.client(chain) for chain in left[:5])
-    why = f"the budget ended before the order of {len(left)} sessions was complete ({names})"
-    reasons = (Statement(Why.BUDGET, why),) if left else ()
-    tried = (f"--budget {max(10 * options.budget_s, 600):g}s",) if left else ()
-    shown = None if broken or left else certificate(lists)
-    return Found(broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown)
+        saturated = view(chain, budget)
+        rounds = max(rounds, saturated.rounds)
+        if not saturated.finished:
+            unfinished.append(chain)
+        elif saturated.cyclic or saturated.missed:
+            broken.append(partial(_describe_view, chains, chain, saturated, anomalies, words))
+        elif saturated.lists is not None and len(chains.nodes) <= MAX_CERTIFIED:
+            lists[chain] = saturated.lists
+    names = ", ".join(chains.client(chain) for chain in unfinished[:5])
+    why = f"the budget ended before the order of {len(unfinished)} sessions was complete ({names})"
+    reasons = (Statement(Why.BUDGET, why),) if unfinished else ()
+    tried = (f"--budget {max(10 * options.budget_s, 600):g}s",) if unfinished else ()
+    shown = None if broken or unfinished else certificate(lists)
+    return SessionFindings(broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown)
 
 
-def _own_view(
-    chains: Chains, chain: int, found: Saturated, anomalies: tuple[str, str], words: tuple[str, str]
+def _describe_view(
+    chains: Chains, chain: int, saturated: Saturated, anomalies: tuple[str, str], words: tuple[str, str]
 ) -> Violation:
-    """Why one client's reads fit into no sequence."""
+    """Explains why no sequence fits one client's reads."""
     who = chains.history.who(chains.operation[chains.starts[chain]])
-    if found.missed is None:
-        return _cycle(chains, found, anomalies[0], words[0].format(who=who))
-    read, write = (chains.operation[node] for node in found.missed)
+    if saturated.missed is None:
+        return _describe_cycle(chains, saturated, anomalies[0], words[0].format(who=who))
+    read, write = (chains.operation[node] for node in saturated.missed)
     name = chains.history.name(write)
     text = f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} before that."
-    return Story(chains, found.edges).pair(anomalies[1], text, [found.missed[::-1]])
+    return WitnessBuilder(chains, saturated.edges).pair(anomalies[1], text, [saturated.missed[::-1]])
 
 
 def _past(order: CausalOrder, chain: int) -> tuple[Int32, Int32]:
-    """The clocks of causal order, and where the past of a chain's last operation ends in each chain."""
+    """The clocks of causal order, and for each chain where the past of the given chain's last operation ends."""
     if order.reader != ALL:
         return order.clocks, order.chains.starts[1:]
     last = order.chains.span(chain)[1] - 1

@@ -1,6 +1,19 @@
-"""Causal order: session order, reads-from and, where asked for, recorded messages, as vector clocks over sessions.
+r"""Causal order as vector clocks over sessions: session order, reads-from and, on request, recorded messages.
 
-An open write ends a chain of its own: session order leads into it and not out of it (`tracekit.history.sessions`).
+One sweep in topological order gives every write a clock that counts the operations of each session in its past::
+
+    s0   w(x, 1)   w(x, 2)                      clocks [1 0 0] and [2 0 0]
+                      \
+    s1              r(x, 2)   w(y, 1)           clock [2 2 0]
+                                 \
+    s2                         r(y, 1)   r(x, 1)
+
+The last read has the past [2 2 2]. To check it, look only at each session's last write of x in that past. For s0 this
+is w(x, 2), whose clock covers w(x, 1). So the read returned a value that it knew to be overwritten.
+
+The operations are numbered chain by chain, and the stored clocks hold these numbers instead of counts. A write that
+never completed forms a chain of its own: session order leads into it but not out of it (see
+`tracekit.history.sessions`).
 """
 
 from __future__ import annotations
@@ -21,19 +34,19 @@ from tracekit.history.sessions import INITIAL
 from tracekit.kernels import causal
 from tracekit.kernels.engine import kernels
 
-MOST_BYTES = 4 << 30
-"""Vector clocks may take so much memory: one number of four bytes a write and session."""
+MAX_BYTES = 4 << 30
+"""The memory limit for vector clocks, which take four bytes per write and session."""
 
 BLOCK = 1 << 16
-"""Operations whose recorded past is looked up at a time."""
+"""The number of operations whose recorded past is looked up at a time."""
 
 SESSIONS = Statement(Assumed.ORDER, "causality: sessions and reads")
 
 ALL, NOBODY = causal.ALL, causal.NOBODY
 
 
-class Tie(IntEnum):
-    """Why an edge between two chains is there."""
+class EdgeKind(IntEnum):
+    """The kind of an edge between two chains."""
 
     SESSION = 0
     READ_FROM = 1
@@ -44,18 +57,19 @@ class Tie(IntEnum):
 
 @immutable
 class Edges:
-    """Edges between nodes, beside those of the chains.
+    """Edges between nodes, in addition to those within chains.
 
     Attributes
     ----------
-    start, end: int32, shape (e,): nodes. tie: int8, shape (e,): `Tie`.
-    read: int32, shape (e,): for a conflict the read that forces it, else -1.
-    known: int32, shape (e,): for a conflict, how many edges stood in front of it when it was found: they explain it.
+    start, end: int32, shape (e,): nodes.
+    kind: int8, shape (e,): the `EdgeKind` of each edge.
+    read: int32, shape (e,): the read that forces a conflict edge, else -1.
+    known: int32, shape (e,): for a conflict edge, how many edges existed when it was found. Those explain it.
     """
 
     start: Int32
     end: Int32
-    tie: NDArray[np.int8]
+    kind: NDArray[np.int8]
     read: Int32
     known: Int32
 
@@ -63,39 +77,40 @@ class Edges:
         return len(self.start)
 
     @classmethod
-    def of(cls, start: NDArray[Any], end: NDArray[Any], tie: Tie) -> Edges:
+    def of(cls, start: NDArray[Any], end: NDArray[Any], kind: EdgeKind) -> Edges:
         """Edges of one kind."""
         n = len(start)
         nothing = np.full(n, -1, np.int32)
-        return cls(start.astype(np.int32), end.astype(np.int32), np.full(n, tie, np.int8), nothing, nothing)
+        return cls(start.astype(np.int32), end.astype(np.int32), np.full(n, kind, np.int8), nothing, nothing)
 
-    def with_conflicts(self, found: Int32) -> Edges:
-        """These edges and behind them conflicts, shape (e, 3): from, to, read; from the read where it is replaced."""
-        n = len(found)
-        tie = np.where(found[:, 0] == found[:, 2], np.int8(Tie.REPLACED), np.int8(Tie.CONFLICT))
+    def with_conflicts(self, conflicts: Int32) -> Edges:
+        """Appends conflict edges, shape (e, 3): from, to, read. One that starts at its read is of kind `REPLACED`."""
+        n = len(conflicts)
+        kind = np.where(conflicts[:, 0] == conflicts[:, 2], np.int8(EdgeKind.REPLACED), np.int8(EdgeKind.CONFLICT))
         return Edges(
-            np.concatenate([self.start, found[:, 0]]),
-            np.concatenate([self.end, found[:, 1]]),
-            np.concatenate([self.tie, tie]),
-            np.concatenate([self.read, found[:, 2]]),
+            np.concatenate([self.start, conflicts[:, 0]]),
+            np.concatenate([self.end, conflicts[:, 1]]),
+            np.concatenate([self.kind, kind]),
+            np.concatenate([self.read, conflicts[:, 2]]),
             np.concatenate([self.known, np.full(n, len(self), np.int32)]),
         )
 
     def __add__(self, other: Edges) -> Edges:
-        names = ("start", "end", "tie", "read", "known")
+        names = ("start", "end", "kind", "read", "known")
         return Edges(*(np.concatenate([getattr(self, name), getattr(other, name)]) for name in names))
 
 
 @immutable
 class Chains:
-    """The operations as nodes, chain after chain, and for each key which chains write it.
+    """The operations as graph nodes, numbered chain by chain, with an index of the chains that write each key.
 
     Attributes
     ----------
-    entry: int32, shape (n,): entry of the `Sessions` of each node. node: the other way round.
-    starts: int32, shape (k + 1,): chain c has nodes ``starts[c]:starts[c + 1]``; sessions first, open writes after.
-    nodes, key_groups, groups, members: as `tracekit.kernels.causal` wants them.
-    branches: edges from the operations before open writes to those.
+    entry: int32, shape (n,): each node's entry in the `Sessions`.
+    node: the inverse of `entry`.
+    starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes follow the sessions.
+    nodes, key_groups, groups, members: see `tracekit.kernels.causal`.
+    branches: an edge to each open write from the operation before it.
     """
 
     history: SessionHistory
@@ -110,12 +125,12 @@ class Chains:
 
     @property
     def count(self) -> int:
-        """How many chains there are."""
+        """The number of chains."""
         return len(self.starts) - 1
 
     @property
     def work(self) -> int:
-        """Steps that one pass over everything takes."""
+        """The steps that one pass over all nodes takes."""
         return len(self.nodes) * self.count
 
     @cached_property
@@ -124,17 +139,17 @@ class Chains:
         return self.history.sessions.operation[self.entry].astype(np.int64)
 
     def client(self, chain: int) -> str:
-        """Whose operations a chain has."""
+        """The client that a chain belongs to."""
         return self.history.client(self.operation[self.starts[chain]])
 
     @cached_property
     def kernels(self) -> Any:
-        """The kernels, compiled where a pass is worth it."""
+        """The kernels, compiled if the history is large enough."""
         return kernels("causal", work=self.work)
 
     @cached_property
     def slots(self) -> int:
-        """How many nodes have a clock of their own."""
+        """The number of nodes that store a clock."""
         return int(self.nodes[:, 3].max(initial=-1)) + 1
 
     @property
@@ -144,19 +159,19 @@ class Chains:
         return [int(chain) for chain in unique(self.nodes[reads, 0])]
 
     def span(self, chain: int) -> tuple[int, int]:
-        """The first node of a chain and the one after its last."""
+        """The first node of a chain, and the one after its last."""
         return int(self.starts[chain]), int(self.starts[chain + 1])
 
     @cached_property
     def read_from(self) -> Edges:
-        """From each write to the reads of it."""
+        """The edges from each write to its reads."""
         reads = np.flatnonzero(self.nodes[:, 2] >= 0)
-        return Edges.of(self.nodes[reads, 2], reads, Tie.READ_FROM)
+        return Edges.of(self.nodes[reads, 2], reads, EdgeKind.READ_FROM)
 
     def too_large(self) -> Statement | None:
-        """Why the clocks would not fit into memory; empty where they do."""
+        """The reason if the clocks would not fit in memory, else None."""
         size = 4 * self.slots * self.count
-        if size <= MOST_BYTES:
+        if size <= MAX_BYTES:
             return None
         why = (
             f"the clocks of {self.slots:,} operations of {self.count:,} sessions need {size / 2**30:.0f} GiB of memory"
@@ -165,13 +180,13 @@ class Chains:
 
 
 def chains_of(execution: Execution) -> Chains:
-    """The chains of an execution's sessions; ask through `execution.derive`. O(n log n)."""
+    """The chains of an execution's sessions. Use it through `execution.derive`. O(n log n)."""
     history = execution.derive(session_history)
     return chains_with_clocks(history, np.zeros(len(history.sessions), np.bool_))
 
 
 def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> Chains:
-    """The chains of sessions; beside the writes, the chosen entries have clocks of their own: edges may start there."""
+    """Builds the chains. Writes and the `clocked` entries store their clocks, so edges can start at them."""
     sessions = history.sessions
     n, count = len(sessions), sessions.count
     last = np.zeros(n, np.bool_)
@@ -180,7 +195,7 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     chain = sessions.session.copy()
     chain[branch] = count + np.arange(len(branch))
     entry = order_by(chain).astype(np.int32) if len(branch) else np.arange(n, dtype=np.int32)
-    # A session of nothing but open writes that branch off keeps no node: its chain is empty.
+    # If all of a session's operations are open writes that branch off, its chain is empty.
     starts = np.zeros(count + len(branch) + 1, np.int32)
     np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
     node = np.empty(n, np.int32)
@@ -190,12 +205,13 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     source = sessions.source[entry]
     nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source) if n else source
     has_clock = sessions.write[entry] | clocked[entry]
-    has_clock[starts[1:][np.diff(starts) > 0] - 1] = True  # the past of a session's last operation is asked for
-    # Before an open write that branches off comes the last answered operation of its session.
+    # Causal memory needs the past of each session's last operation.
+    has_clock[starts[1:][np.diff(starts) > 0] - 1] = True
+    # An open write that branches off follows the last completed operation of its session.
     answered = np.where(~(sessions.open & ~last), np.arange(n), -1)
     before = np.maximum.accumulate(answered)[branch] if n else branch
     inside = before >= sessions.starts[sessions.session[branch]]
-    branches = Edges.of(node[before[inside]], node[branch[inside]], Tie.SESSION)
+    branches = Edges.of(node[before[inside]], node[branch[inside]], EdgeKind.SESSION)
     has_clock[branches.start] = True
     nodes[:, 3] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
     key_groups, groups, members = _writers(nodes, sessions.write[entry], len(sessions.names))
@@ -203,7 +219,7 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
 
 
 def _writers(nodes: Int32, write: NDArray[np.bool_], keys: int) -> tuple[Int32, Int32, Int32]:
-    """The writes by key, then node; where the chains that write a key begin among them."""
+    """Sorts the writes by key and node, and finds where each chain's writes of a key begin."""
     writes = np.flatnonzero(write)
     key = nodes[writes, 1]
     narrow = key.astype(np.uint16) if keys < 2**16 else key
@@ -221,15 +237,17 @@ def _writers(nodes: Int32, write: NDArray[np.bool_], keys: int) -> tuple[Int32, 
 
 @immutable
 class CausalOrder:
-    """Causality as far as it could be ordered: everything, or up to cycles.
+    """Causal order, computed as far as cycles allow.
 
     Attributes
     ----------
-    extra: edges beside chains and reads-from. reader: ALL where reads order their writes before them, else NOBODY.
-    heads, linked: the extra edges as the kernels want them.
-    clocks: int32, shape (slots, k). cursor, waits: where each chain stopped, and for which node; -1: at its end.
-    words: what the order rests on.
-    doubt: why recorded messages may order more than is known here; empty where they do not.
+    extra: the edges other than chain and reads-from edges.
+    reader: ALL if reads-from edges count, else NOBODY.
+    heads, linked: the extra edges as linked lists, for the kernels.
+    clocks: int32, shape (slots, k).
+    cursor, waits: where each chain stopped, and the node that it waits for; -1 if it reached its end.
+    words: the assumption that says where the order comes from.
+    doubt: set if recorded messages may order more than is known.
     """
 
     chains: Chains
@@ -250,11 +268,11 @@ class CausalOrder:
 
     @cached_property
     def edges(self) -> Edges:
-        """Every edge between chains."""
+        """All edges between chains."""
         return self.extra + self.chains.read_from if self.reader == ALL else self.extra
 
     def overwritten(self) -> Int32:
-        """int32, shape (n,): for each read a write that overwrote what it read, in its past; -1 where there is none."""
+        """int32, shape (n,): for each read, a write in its past that overwrote the value it returned, or -1."""
         culprit = np.full(len(self.chains.nodes), -1, np.int32)
         c = self.chains
         for chain in c.readers:
@@ -266,23 +284,24 @@ class CausalOrder:
 
 
 def causal_order_of(execution: Execution) -> CausalOrder:
-    """Causality as ``options.causality`` has it; ask through `execution.derive`. O(n k) time.
+    """Computes causal order as ``options.causality`` defines it. Use it through `execution.derive`. O(n k).
 
-    sessions: session order and reads-from; both: and recorded happens-before from one operation's completion to
-    another's invocation; messages: recorded happens-before alone, where a read need not come after its write.
+    sessions: session order and reads-from.
+    both: also recorded happens-before, from one operation's completion to another's invocation.
+    messages: recorded happens-before alone, so a read need not follow its write.
     """
     causality = execution.options.causality
     chains = execution.derive(chains_of)
     words, doubt = SESSIONS, None
     extra = chains.branches
     if causality != "sessions":
-        found, doubt = _recorded(execution, chains)
+        messages, doubt = _message_edges(execution, chains)
         clocked = np.zeros(len(chains.nodes), np.bool_)
-        clocked[chains.entry[found.start]] = True
+        clocked[chains.entry[messages.start]] = True
         chains = chains_with_clocks(chains.history, clocked)
-        extra = chains.branches + found
+        extra = chains.branches + messages
         what = "sessions, reads and recorded messages" if causality == "both" else "recorded messages alone"
-        words = Statement(Assumed.ORDER, f"causality: {what} ({len(found)} edges between sessions)")
+        words = Statement(Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)")
     reader = NOBODY if causality == "messages" else ALL
     heads, linked = lists(extra, len(chains.nodes))
     clocks = np.empty((chains.slots, chains.count), np.int32)
@@ -293,7 +312,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
 
 
 def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
-    """Edges as lists of what leads into each of n nodes, for the kernels."""
+    """Converts edges into a linked list of incoming edges for each of n nodes, for the kernels."""
     order = order_by(edges.end)
     end = edges.end[order]
     heads = np.full(n, -1, np.int32)
@@ -307,16 +326,16 @@ def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:
     return heads, linked
 
 
-def _recorded(execution: Execution, chains: Chains) -> tuple[Edges, Statement | None]:
-    """Edges from operations that had completed to those whose invocation their completion happens before.
+def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Statement | None]:
+    """Edges from each operation to those whose invocation its completion happens before.
 
-    Of each session the last operation that had completed is enough, and only where it is a later one than for the
-    operation before. An open write has no completion that says that it took effect.
+    For each session, the last completed operation is enough, and only if it is newer than the one that the previous
+    operation knew. An open write has no completion, so no edge starts there.
     """
     operations, hb, sessions = execution.operations, execution.happens_before, chains.history.sessions
     operation = chains.operation
     invoke = operations.invoke[operation]
-    # Only sessions: a chain of one open write has no completion.
+    # Only sessions count, because the chain of an open write has no completion.
     chain_of = {int(p): c for c, p in enumerate(sessions.process)}
     receive = np.where(invoke >= 0, hb.last_receive[invoke], -1)
     changed = receive >= 0
@@ -344,5 +363,5 @@ def _recorded(execution: Execution, chains: Chains) -> tuple[Edges, Statement | 
     why = f"what precedes {unordered} events is not known, so causality may be larger than recorded"
     doubt = Statement(Why.ORDER_UNKNOWN, why) if unordered else None
     if not starts:
-        return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), Tie.MESSAGE), doubt
-    return Edges.of(np.concatenate(starts), np.concatenate(ends), Tie.MESSAGE), doubt
+        return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), EdgeKind.MESSAGE), doubt
+    return Edges.of(np.concatenate(starts), np.concatenate(ends), EdgeKind.MESSAGE), doubt

@@ -1,4 +1,4 @@
-"""The check `consistency.sequential`: one order for everybody that keeps each session's own."""
+"""The check `consistency.sequential`: one order of all operations that respects every session's order."""
 
 from __future__ import annotations
 
@@ -10,54 +10,54 @@ import numpy as np
 from tracekit.base.arrays import order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.consistency.causal.certificate import omitted
+from tracekit.consistency.causal.certificate import omission
 from tracekit.consistency.causal.order import ALL, Chains, chains_with_clocks
 from tracekit.consistency.causal.saturation import saturate
 from tracekit.consistency.causal.sequential_search import Outcome, search
-from tracekit.consistency.causal.witness import Story
-from tracekit.consistency.session_history import DISTINCT, LISTED, Found, SessionHistory, session_check
+from tracekit.consistency.causal.witness import WitnessBuilder
+from tracekit.consistency.session_history import DISTINCT, MAX_LISTED, SessionFindings, SessionHistory, session_check
 from tracekit.execution import Budget, Options
 from tracekit.results import Violation
 
-SHOWN = 5
-"""Operations that a sentence names."""
+MAX_SHOWN = 5
+"""The number of operations that a sentence names."""
 
 
 @session_check("consistency.sequential", "orders that must hold", search=True, repeated=True)
-def sequential(history: SessionHistory, options: Options) -> Found:
+def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     """One order of all operations keeps each client's own and explains each read."""
     if len(history.thin_air()):
-        return Found(method="values that nobody wrote")
+        return SessionFindings(method="values that nobody wrote")
     chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))
     if large := chains.too_large():
-        return Found(reasons=(large,))
+        return SessionFindings(reasons=(large,))
     budget = Budget(options.budget_s)
-    # What must hold is worth half of the budget: the search may find an order with less of it.
+    # Saturation gets only half of the budget, because the search may succeed without it being complete.
     half = Budget(options.budget_s / 2)
     saturated = saturate(chains, chains.readers, ALL, chains.branches, half, total=True)
     if saturated.cyclic:
         why = "no single order of all operations fits that"
-        story = Story(chains, saturated.edges)
-        return Found((partial(story.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1)
+        builder = WitnessBuilder(chains, saturated.edges)
+        return SessionFindings((partial(builder.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1)
     outcome = search(chains, saturated, budget)
     method = f"orders that must hold; then {'a search' if outcome.states else 'one order, without going back'}"
-    if outcome.found and _torn(chains, outcome):
+    if outcome.found and _splits_a_cas(chains, outcome):
         why = "in the order that was found, other writes come between what a compare-and-set read and what it wrote"
-        return Found(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
+        return SessionFindings(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
     if outcome.found:
-        return Found(method=method, certificate=_certificate(chains, outcome))
+        return SessionFindings(method=method, certificate=_certificate(chains, outcome))
     if outcome.exhausted:
-        return Found((partial(_exhausted, chains, outcome),), 1, method=method)
+        return SessionFindings((partial(_describe_exhaustion, chains, outcome),), 1, method=method)
     facts = {
         "states": outcome.states, "longest": outcome.longest, "rounds": saturated.rounds,
-        "stopped_at": _stopped(chains, outcome),
+        "stopped_at": _blocked_operations(chains, outcome),
     }  # fmt: skip
-    reasons, tried = (_given_up(chains, outcome),), _advice(history, outcome, options)
-    return Found(reasons=reasons, tried=tried, method=method, facts=facts)
+    reasons, tried = (_why_given_up(chains, outcome),), _advice(history, outcome, options)
+    return SessionFindings(reasons=reasons, tried=tried, method=method, facts=facts)
 
 
-def _torn(chains: Chains, outcome: Outcome) -> bool:
-    """Whether the key of a compare-and-set was written between its read and its write."""
+def _splits_a_cas(chains: Chains, outcome: Outcome) -> bool:
+    """Whether another write of the key comes between the read and the write of some compare-and-set."""
     order, sessions = chains.entry[outcome.order], chains.history.sessions
     order = order[order_by(sessions.key[order])]
     writes = np.zeros(len(sessions), np.int64)
@@ -68,31 +68,31 @@ def _torn(chains: Chains, outcome: Outcome) -> bool:
 
 def _certificate(chains: Chains, outcome: Outcome) -> dict[str, Any]:
     order = chains.operation[outcome.order]
-    return omitted("sequence", len(order)) or {
+    return omission("sequence", len(order)) or {
         "kind": "sequence",
         "order": [chains.history.event(operation) for operation in order],
     }
 
 
-def _exhausted(chains: Chains, outcome: Outcome) -> Violation:
-    """Every order was tried: shown is where the longest beginning of one ended."""
+def _describe_exhaustion(chains: Chains, outcome: Outcome) -> Violation:
+    """The violation when every order was ruled out. It shows where the longest prefix ended."""
     history, stopped = chains.history, chains.operation[list(outcome.stopped)]
     text = (
         "No single order of all operations fits what was read: every one was excluded. The longest has "
         f"{outcome.longest} of {count(len(chains.entry), 'operation')}; none of these can come next: "
-        f"{listed([history.name(o) for o in stopped[:SHOWN]])}."
+        f"{listed([history.name(o) for o in stopped[:MAX_SHOWN]])}."
     )
-    *others, last = stopped[:LISTED].tolist()
+    *others, last = stopped[:MAX_LISTED].tolist()
     facts = {"states": outcome.states, "longest": outcome.longest}
     return history.violation("no-sequential-order", text, last, others, (), facts)
 
 
-def _given_up(chains: Chains, outcome: Outcome) -> Statement:
-    """``the budget ended after 5 states of 90 operations of 3 sessions at 2 keys: ...``"""
+def _why_given_up(chains: Chains, outcome: Outcome) -> Statement:
+    """Says why the search gave up and how far it got."""
     history, sessions = chains.history, chains.history.sessions
     sizes = listed([count(len(sessions), "operation"), count(sessions.count, "client"),
                     count(len(sessions.names), "key")])  # fmt: skip
-    waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:SHOWN]])
+    waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:MAX_SHOWN]])
     assert outcome.reason is not None, "the search gave up"
     return outcome.reason.reworded(
         f"{outcome.reason} after {outcome.steps:,} steps ({sizes}): the longest order found has "
@@ -100,12 +100,12 @@ def _given_up(chains: Chains, outcome: Outcome) -> Statement:
     )
 
 
-def _stopped(chains: Chains, outcome: Outcome) -> list[dict[str, Any]]:
-    """The operations that the longest order left next, with their keys."""
+def _blocked_operations(chains: Chains, outcome: Outcome) -> list[dict[str, Any]]:
+    """The operations that were next when the longest prefix ended, with their keys."""
     names = chains.history.sessions.names
     return [
         {"event": chains.history.event(chains.operation[u]), "key": names[int(chains.nodes[u, 1])]}
-        for u in outcome.stopped[:LISTED]
+        for u in outcome.stopped[:MAX_LISTED]
     ]
 
 

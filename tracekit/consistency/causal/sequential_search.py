@@ -1,4 +1,4 @@
-"""One order of all operations that keeps every session's own and explains every read: found, excluded, or given up."""
+"""Searches for an order of all operations that respects every session's order and explains every read."""
 
 from __future__ import annotations
 
@@ -17,34 +17,37 @@ from tracekit.history.sessions import AMBIGUOUS, INITIAL
 from tracekit.kernels import interleaving
 from tracekit.kernels.engine import COMPILE_FROM, kernels
 
-MOST_BYTES = 1 << 30
-"""States from which no order exists may take so much memory."""
+MAX_BYTES = 1 << 30
+"""The memory limit for dead-end states."""
 
 FIRST_STEPS = 10_000
-"""Steps with the first guess of what comes first, beside two an operation, so that one pass without going back is
-always made; then the other guess has twice as many, and so on."""
+"""The steps that the first heuristic gets, in addition to two per operation, which cover one pass without
+backtracking. Each later turn gets twice as many as the one before.
+"""
 
-WORK = 2_000_000
-"""Looks at a session's next operation between two looks at the budget; a tenth of a second, compiled."""
+WORK_PER_TURN = 2_000_000
+"""Candidate operations examined between budget checks. Compiled, that takes a tenth of a second."""
 
-PREPARED = 1000
-"""Steps of the budget that the call of a kernel stands for."""
+SETUP_STEPS = 1000
+"""The budget steps charged for one kernel call."""
 
-INTERPRETED = 2_000
-"""Steps that a small history is searched before anything is compiled."""
+INTERPRETED_STEPS = 2_000
+"""A small history is searched for this many steps before the kernel is compiled."""
 
 
 @immutable_value
 class Outcome:
-    """What a search came to.
+    """The result of a search.
 
     Attributes
     ----------
-    order: nodes of the order that was found; empty where there is none.
-    found: whether there is one. exhausted: whether every order was excluded.
-    longest: how many operations the longest beginning had. stopped: what came next in each chain then.
-    states: dead states remembered. steps: how many steps were taken.
-    reason: why the search gave up; empty where it did not.
+    order: the nodes of the order that was found, if any.
+    found: whether an order was found.
+    exhausted: whether every order was ruled out.
+    longest: the length of the longest prefix.
+    stopped: the next operation of each chain after that prefix.
+    states, steps: the numbers of dead-end states stored and of steps taken.
+    reason: why the search gave up, if it did.
     """
 
     order: list[int]
@@ -58,7 +61,7 @@ class Outcome:
 
 
 def steps_of(chains: Chains) -> Int32:
-    """int32, shape (n, 4): kind, key, value and source of each node, as the kernel wants them."""
+    """int32, shape (n, 4): the kind, key, value and source of each node, for the kernel."""
     sessions, entry = chains.history.sessions, chains.entry
     source = chains.nodes[:, 2]
     steps = np.empty((len(entry), 4), np.int32)
@@ -71,16 +74,16 @@ def steps_of(chains: Chains) -> Int32:
     kind[either & sessions.unclear_keys[chains.nodes[:, 1]]] = interleaving.FREE
     steps[:, interleaving.KIND], steps[:, interleaving.KEY] = kind, chains.nodes[:, 1]
     steps[:, interleaving.VALUE] = factorize(sessions.value)[1][entry]
-    steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)  # -1 in `current` is the initial value as well
+    steps[:, interleaving.SOURCE] = np.maximum(source, INITIAL)  # In `current`, -1 also means the initial value.
     return steps
 
 
 def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
-    """Depth first over what each session did, with dead states remembered: exponential in the sessions at worst.
+    """A depth-first search that remembers dead-end states. At worst it is exponential in the number of sessions.
 
-    Which write to try first is a guess: the one recorded first, or the one with the fewest operations before it in the
-    orders that must hold, which recorders whose clocks differ do not disturb. They take turns, with more and more steps
-    each, and what one excluded the other does not look at again.
+    Two heuristics choose which write to try first: the one recorded first, or the one with the fewest predecessors in
+    the saturated order, which clock skew does not affect. They take turns with growing step limits, and they share the
+    dead-end states.
     """
     state = Search(chains, saturated)
     for turn in count():
@@ -97,11 +100,12 @@ def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
 
 
 class Search:
-    """The arrays of a search (see `tracekit.kernels.interleaving`); kept between its turns.
+    """The state of a search, kept between turns. See `tracekit.kernels.interleaving`.
 
     Attributes
     ----------
-    kernels: the kernels that run it. at_once: steps between two looks at the budget.
+    kernels: the interpreted or compiled kernels.
+    at_once: the number of steps between budget checks.
     """
 
     def __init__(self, chains: Chains, saturated: Saturated) -> None:
@@ -120,29 +124,29 @@ class Search:
         row = chains.history.operations.row[chains.history.sessions.operation[chains.entry]]
         self.ranks = [_places(row), _places(saturated.past)]
         width = chains.count + len(self.open_keys)
-        self.most_states = MOST_BYTES // (4 * (width + 4))
+        self.most_states = MAX_BYTES // (4 * (width + 4))
         self.states, self.table = np.empty((256, width), np.int32), np.full(1024, -1, np.int32)
         self.hidden, self.branches = np.empty(n, np.int32), np.empty((n + 1, 2), np.int32)
         self.reached = chains.starts[:-1].copy()
         self.progress = np.zeros(interleaving.PROGRESS, np.int64)
         small = chains.work < COMPILE_FROM
-        self.kernels = kernels("interleaving", work=chains.work if small else WORK)
-        self.at_once = INTERPRETED if small else max(1, WORK // (interleaving.TRIED * chains.count))
+        self.kernels = kernels("interleaving", work=chains.work if small else WORK_PER_TURN)
+        self.at_once = INTERPRETED_STEPS if small else max(1, WORK_PER_TURN // (interleaving.TRIED * chains.count))
         self._begin()
 
     def _begin(self) -> None:
-        """Back to the beginning; what is known of dead states is kept."""
+        """Restarts the search but keeps the dead-end states."""
         self.cursor, self.pending = self.chains.starts[:-1].copy(), self.all_pending.copy()
         self.current, self.order = np.full(len(self.is_open_key), -1, np.int32), np.empty(len(self.steps), np.int32)
         self.progress[[interleaving.COUNT, interleaving.DEPTH, interleaving.PHASE]] = 0, 0, interleaving.ADVANCE
 
     def run(self, turn: int, steps: int, budget: Budget) -> int:
-        """One turn: from the beginning with one guess, for so many steps or until the budget ends."""
+        """Runs one turn with one heuristic, until the steps or the budget are used up."""
         self._begin()
         end = self.progress[interleaving.STEPS] + steps
         while (left := int(end - self.progress[interleaving.STEPS])) > 0:
-            if self.progress[interleaving.STEPS] >= INTERPRETED:
-                self.kernels = kernels("interleaving", work=WORK)
+            if self.progress[interleaving.STEPS] >= INTERPRETED_STEPS:
+                self.kernels = kernels("interleaving", work=WORK_PER_TURN)
             before = int(self.progress[interleaving.STEPS])
             ended: int = self.kernels.run(
                 self.chains.starts, self.chains.nodes, self.steps, *self.lists, self.ranks[turn % 2], self.open_keys,
@@ -150,7 +154,7 @@ class Search:
                 self.states, self.table, self.reached, self.progress, min(left, self.at_once),
             )  # fmt: skip
             taken = int(self.progress[interleaving.STEPS]) - before
-            budget.take(PREPARED + taken * interleaving.TRIED * self.chains.count // 2)
+            budget.take(SETUP_STEPS + taken * interleaving.TRIED * self.chains.count // 2)
             if ended == interleaving.FULL and len(self.states) < self.most_states:
                 self._grow()
             elif ended != interleaving.LEFT:
@@ -160,7 +164,7 @@ class Search:
         return interleaving.LEFT
 
     def _grow(self) -> None:
-        """Room for twice as many states."""
+        """Doubles the space for dead-end states."""
         count, width = self.states.shape
         more = np.empty((min(2 * count, self.most_states), width), np.int32)
         more[:count] = self.states
@@ -169,7 +173,7 @@ class Search:
         self.kernels.enter(self.states, count, self.table)
 
     def outcome(self, found: bool = False, exhausted: bool = False, reason: Statement | None = None) -> Outcome:
-        """What came of it."""
+        """The result so far."""
         ends = self.chains.starts[1:]
         return Outcome(
             order=self.order[: self.progress[interleaving.COUNT]].tolist() if found else [],
@@ -184,7 +188,7 @@ class Search:
 
 
 def _places(values: NDArray[np.int64]) -> Int32:
-    """The place of each in ascending order, the earlier of equals first."""
+    """The rank of each value in ascending order. Ties keep their order."""
     out = np.empty(len(values), np.int32)
     out[order_by(values)] = np.arange(len(values))
     return out

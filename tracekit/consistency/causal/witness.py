@@ -1,4 +1,15 @@
-"""Cycles and paths through sessions with few steps between them, and violations of causal consistency in words."""
+"""Finds short cycles and paths in causal order, and describes them.
+
+Length is measured in edges between sessions, since any stretch of one session is explained in a single clause::
+
+    s0   r(x, 1)   w(z, 1)   w(y, 1)
+    s1   r(y, 1)   w(x, 1)
+
+The sweep that computes causal order gets stuck at both reads, because each waits for a write of the other session.
+Following who waits for whom leads to the operations on a cycle. A breadth-first search from r(x, 1) may move forward in
+its session for free. It reaches r(y, 1) over one edge and returns to r(x, 1) over a second. The witness shows those
+four operations and leaves out w(z, 1).
+"""
 
 from __future__ import annotations
 
@@ -11,47 +22,49 @@ from tracekit.base.arrays import Int32, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import listed
-from tracekit.consistency.causal.order import Chains, Edges, Tie
+from tracekit.consistency.causal.order import Chains, EdgeKind, Edges
 from tracekit.consistency.history import READS_FROM
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
 SEEDS = 20
-"""Nodes of a cycle from which a shorter one is looked for."""
+"""The number of nodes of a cycle from which a shorter one is searched for."""
 
 BY_MESSAGE = Statement(Link.MESSAGE, "message")
 
-MOST_EVENTS = 30
-"""Operations that a witness may show; what they do not explain is still named by its edge."""
+MAX_EVENTS = 30
+"""The most operations that a witness shows. An edge that they do not explain still states its reason."""
 
 
-Step = tuple[int, int, Statement]
-"""Two nodes, and why the first comes before the second."""
+Hop = tuple[int, int, Statement]
+"""Two nodes, and why the first precedes the second."""
 
 
 @immutable
 class Paths:
-    """Ways through chains and edges with the fewest edges between chains.
+    """Finds paths with the fewest edges between chains.
 
     Parameters
     ----------
-    chains: the nodes. edges: between chains; only the first `known` of them count.
+    chains: the nodes.
+    edges: the edges between chains, of which only the first `known` are used.
     """
 
     chains: Chains
     edges: Edges
     known: int
 
-    def fewest(self, start: int, target: int) -> list[int] | None:
-        """The edges of a way from one node to another, over at least one edge; None where there is none.
+    def shortest(self, start: int, target: int) -> list[int] | None:
+        """The edges of a path with at least one edge from one node to another; None if there is none.
 
-        Breadth first; of each chain only the earliest node that a step reached leads on. O(edges) in all.
+        The search is breadth first, and continues only from the earliest node reached in each chain. O(edges).
         """
         order = order_by(self.edges.start[: self.known])
         source, end = self.edges.start[order], self.edges.end[order]
         chain = self.chains.nodes[:, 0]
-        top = self.chains.starts[1:].copy()  # what lies behind was explored
-        steps: list[tuple[int, int, int]] = [(start, -1, -1)]  # node, its edge, the step before
+        top = self.chains.starts[1:].copy()  # The nodes from here on have been explored.
+        # Each step is (node, the edge that led to it, the previous step).
+        steps: list[tuple[int, int, int]] = [(start, -1, -1)]
         level = [0]
         while level:
             following: dict[int, tuple[int, int, int]] = {}
@@ -65,7 +78,7 @@ class Paths:
                 reached = end[low:high]
                 home = np.flatnonzero((chain[reached] == chain[target]) & (reached <= target))
                 if len(home):
-                    return self._back(steps, at, int(order[low + home[0]]))
+                    return self._trace_back(steps, at, int(order[low + home[0]]))
                 first = order_by(chain[reached], reached)
                 grouped = chain[reached[first]]
                 for i in first[np.flatnonzero(np.diff(grouped, prepend=-1))].tolist():
@@ -79,7 +92,7 @@ class Paths:
                 steps.append(step)
         return None
 
-    def _back(self, steps: list[tuple[int, int, int]], at: int, last: int) -> list[int]:
+    def _trace_back(self, steps: list[tuple[int, int, int]], at: int, last: int) -> list[int]:
         out = [last]
         while steps[at][1] >= 0:
             out.append(steps[at][1])
@@ -87,10 +100,9 @@ class Paths:
         return out[::-1]
 
     def short_cycle(self, cursor: Int32, waits: Int32) -> list[int]:
-        """The edges of a cycle, where an order stopped at `cursor`, waiting for `waits`.
+        """The edges of a short cycle, given where the sweep stopped (`cursor`) and what it waited for (`waits`).
 
-        Chains that stopped wait for each other in a circle; from each of its nodes the way back to itself with the
-        fewest edges is looked for.
+        The stopped chains wait for each other in a circle. This searches for the shortest way back from each of them.
         """
         chain = int(np.flatnonzero(waits >= 0)[0])
         seen: list[int] = []
@@ -98,77 +110,79 @@ class Paths:
             seen.append(chain)
             chain = int(self.chains.nodes[waits[chain], 0])
         circle = seen[seen.index(chain) :]
-        ways = [self.fewest(int(cursor[c]), int(cursor[c])) for c in circle[:SEEDS]]
-        found = [way for way in ways if way is not None]
-        return min(found, key=len)
+        ways = [self.shortest(int(cursor[c]), int(cursor[c])) for c in circle[:SEEDS]]
+        cycles = [path for path in ways if path is not None]
+        return min(cycles, key=len)
 
 
 @immutable
-class Story:
-    """A violation about nodes: gathers events and ties, and tells them."""
+class WitnessBuilder:
+    """Builds the witness of a violation from nodes and edges."""
 
     chains: Chains
     edges: Edges
 
     def cycle(self, anomaly: str, why: str, cursor: Int32, waits: Int32) -> Violation:
-        """Operations each of which must come before the next, and the last before the first. why: what that breaks."""
+        """The violation for a cycle. why: the clause that says what the cycle contradicts."""
         cycle = Paths(self.chains, self.edges, len(self.edges)).short_cycle(cursor, waits)
-        of = self.chains.operation  # a compare-and-set is two nodes
-        steps = [step for step in self._closed(cycle) if of[step[0]] != of[step[1]]]
-        # That a read returned what its write wrote needs no words where there are others.
+        of = self.chains.operation  # A compare-and-set has two nodes.
+        steps = [step for step in self._hops_of_cycle(cycle) if of[step[0]] != of[step[1]]]
+        # Reads-from edges are obvious, so they are mentioned only if there are no others.
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
-        said = [self._said(step) for step in essential]
-        more = [f"{len(said) - 4} more such steps"] if len(said) > 4 else []
-        return self.told(anomaly, f"{listed(said[:4] + more)}: {why}.", steps, self._needed(cycle), cycle)
+        clauses = [self._describe_hop(step) for step in essential]
+        more = [f"{len(clauses) - 4} more such steps"] if len(clauses) > 4 else []
+        return self.build(
+            anomaly, f"{listed(clauses[:4] + more)}: {why}.", steps, self._explain_conflicts(cycle), cycle
+        )
 
-    def _said(self, step: Step) -> str:
-        """One step as a clause: ``s1 saw 2 replace 1 in x``, ``s2 read 2 from x before it wrote 3 to y``."""
+    def _describe_hop(self, step: Hop) -> str:
+        """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or ``s2 read 2 from x before it wrote 3 to y``."""
         history, of, (start, end, reason) = self.chains.history, self.chains.operation, step
         if reason.code is Link.PROGRAM_ORDER:
             return f"{history.did(of[start])} before it {history.does(of[end], past=True)}"
         if reason.code is Link.OVERWRITES:
             who, first, second = reason.facts["reader"], history.value(of[start]), history.value(of[end])
-            return f"{who} saw {second} replace {first} in {history.place(of[end])}"
+            return f"{who} saw {second} replace {first} in {history.object_name(of[end])}"
         verb = "returned" if reason.code is Link.READS_FROM else "came after"
         return f"{history.name(of[end])} {verb} {history.name(of[start])}"
 
-    def pair(self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Step] = ()) -> Violation:
-        """Nodes of which the first of each pair comes before the second, and what else ties nodes together."""
+    def pair(self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Hop] = ()) -> Violation:
+        """The violation that shows a path for each pair of nodes in `ways`, and the additional `ties`."""
         used: list[int] = []
-        steps: list[Step] = list(ties)
+        steps: list[Hop] = list(ties)
         for start, end in ways:
-            way = self.way(start, end, len(self.edges))
-            steps += way[0]
-            used += way[1]
-        return self.told(anomaly, text, steps, self._needed(used), used)
+            path = self.path(start, end, len(self.edges))
+            steps += path[0]
+            used += path[1]
+        return self.build(anomaly, text, steps, self._explain_conflicts(used), used)
 
-    def way(self, start: int, end: int, known: int) -> tuple[list[Step], list[int]]:
-        """The ties of a way from one node to another, and the edges that it takes."""
+    def path(self, start: int, end: int, known: int) -> tuple[list[Hop], list[int]]:
+        """The steps of a path from one node to another, and the edges that it uses."""
         chain = self.chains.nodes[:, 0]
         if chain[start] == chain[end] and start < end:
             return [(start, end, SAME_PROCESS)], []
         if not known:
             return [], []
-        edges = Paths(self.chains, self.edges, known).fewest(start, end) or []
+        edges = Paths(self.chains, self.edges, known).shortest(start, end) or []
         steps, at = [], start
         for e in edges:
             if at != self.edges.start[e]:
                 steps.append((at, int(self.edges.start[e]), SAME_PROCESS))
-            steps.append(self._tie(e))
+            steps.append(self._hop_of_edge(e))
             at = int(self.edges.end[e])
         if at != end and edges:
             steps.append((at, end, SAME_PROCESS))
         return steps, edges
 
-    def told(
-        self, anomaly: str, text: str, steps: Sequence[Step], more: Sequence[Step], used: Sequence[int]
+    def build(
+        self, anomaly: str, text: str, steps: Sequence[Hop], more: Sequence[Hop], used: Sequence[int]
     ) -> Violation:
-        """The violation: its own steps first, then what explains their conflicts."""
+        """Builds the violation from its own steps, followed by those that explain its conflict edges."""
         history, of = self.chains.history, self.chains.operation
-        kept: list[Step] = []
+        kept: list[Hop] = []
         shown: set[int] = set()
         for step in [*steps, *more]:
-            if step in kept or (len(shown | set(step[:2])) > MOST_EVENTS and len(kept) >= len(steps)):
+            if step in kept or (len(shown | set(step[:2])) > MAX_EVENTS and len(kept) >= len(steps)):
                 continue
             kept.append(step)
             shown |= set(step[:2])
@@ -182,36 +196,37 @@ class Story:
         ties = [(of[start], of[end], reason) for start, end, reason in kept if of[start] != of[end]]
         return history.tied(anomaly, text, ties, facts)
 
-    def _closed(self, cycle: list[int]) -> list[Step]:
+    def _hops_of_cycle(self, cycle: list[int]) -> list[Hop]:
         steps = []
         for e, following in zip(cycle, [*cycle[1:], cycle[0]], strict=True):
-            steps.append(self._tie(e))
+            steps.append(self._hop_of_edge(e))
             arrived, leaves = int(self.edges.end[e]), int(self.edges.start[following])
             if arrived != leaves:
                 steps.append((arrived, leaves, SAME_PROCESS))
         return steps
 
-    def _tie(self, e: int) -> Step:
-        start, end, tie = int(self.edges.start[e]), int(self.edges.end[e]), Tie(self.edges.tie[e])
-        if tie >= Tie.CONFLICT:
+    def _hop_of_edge(self, e: int) -> Hop:
+        start, end, kind = int(self.edges.start[e]), int(self.edges.end[e]), EdgeKind(self.edges.kind[e])
+        if kind >= EdgeKind.CONFLICT:
             reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
             return start, end, Statement(Link.OVERWRITES, f"{reader} saw it replace that", reader=reader)
-        reasons = {Tie.SESSION: SAME_PROCESS, Tie.READ_FROM: READS_FROM, Tie.MESSAGE: BY_MESSAGE}
-        return start, end, reasons[tie]
+        reasons = {EdgeKind.SESSION: SAME_PROCESS, EdgeKind.READ_FROM: READS_FROM, EdgeKind.MESSAGE: BY_MESSAGE}
+        return start, end, reasons[kind]
 
-    def _needed(self, edges: Sequence[int]) -> list[Step]:
-        """What explains the conflicts among some edges: the read that forces each, and why it had seen the first."""
-        steps: list[Step] = []
-        todo, seen = [e for e in edges if self.edges.tie[e] >= Tie.CONFLICT], set(edges)
+    def _explain_conflicts(self, edges: Sequence[int]) -> list[Hop]:
+        """The steps that explain conflict edges: the read that forces each, and how it knew of the earlier write."""
+        steps: list[Hop] = []
+        todo, seen = [e for e in edges if self.edges.kind[e] >= EdgeKind.CONFLICT], set(edges)
         while todo:
             e = todo.pop(0)
             read, source = int(self.edges.read[e]), int(self.chains.nodes[self.edges.read[e], 2])
             steps += [(source, read, READS_FROM)] if source >= 0 else []
-            # The write was before the read, or after the one that was read; before it is nothing but the initial value.
-            replaced = self.edges.tie[e] == Tie.REPLACED
+            # The write precedes the read, or follows the write that was read. A read of the initial value needs no
+            # path.
+            replaced = self.edges.kind[e] == EdgeKind.REPLACED
             between = (source, int(self.edges.end[e])) if replaced else (int(self.edges.start[e]), read)
-            way, used = self.way(*between, int(self.edges.known[e])) if between[0] >= 0 else ([], [])
-            steps += way
-            todo += [u for u in used if u not in seen and self.edges.tie[u] >= Tie.CONFLICT]
+            path, used = self.path(*between, int(self.edges.known[e])) if between[0] >= 0 else ([], [])
+            steps += path
+            todo += [u for u in used if u not in seen and self.edges.kind[u] >= EdgeKind.CONFLICT]
             seen |= set(used)
         return steps

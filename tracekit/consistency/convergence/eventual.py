@@ -1,4 +1,4 @@
-"""Eventual consistency: in the end all replicas answer alike; until then, how long writes stayed unseen."""
+"""Eventual consistency: whether the replicas agree in the end, and how long writes took to become visible."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ import numpy as np
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
-from tracekit.consistency.convergence.final_reads import SETTLE, FinalReads, final_reads, replicas_there
+from tracekit.consistency.convergence.final_reads import SETTLE, FinalReads, count_replicas, final_reads
 from tracekit.consistency.doubts import client_check
 from tracekit.consistency.history import BEFORE
-from tracekit.consistency.session_history import LISTED, SessionHistory, applies, session_history
+from tracekit.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history
 from tracekit.consistency.staleness.measure import CLOCKS, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.history.sessions import READS
 from tracekit.results import CheckResult, Violation
 
-SHOWN = 5
-"""Values and replicas that a sentence names."""
+MAX_SHOWN = 5
+"""The number of values and replicas that a sentence names."""
 
 
 def _writes_occur(execution: Execution) -> bool:
-    """Whether clients called anything but reads: without it there is nothing to agree on."""
+    """Whether clients called anything but reads. Without writes there is nothing to agree on."""
     f = execution.trace.get("f")
     return applies(execution) and f is not None and f.texts is not None and not set(f.texts.to_pylist()) <= READS
 
@@ -47,27 +47,31 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     final = final if settle is not None else final.latest()
     differing, disagreeing = final.disagreeing(), sure.disagreeing()
     facts = _visibility(execution) | _counts(final, differing)
-    reasons = [] if run.quiescent or settle is not None else [_undeclared(differing)]
+    reasons = [] if run.quiescent or settle is not None else [_why_not_quiescent(differing)]
     if not reasons:
-        reasons = _unclear(history, final) + _unheard(history, final) + _restless(history, differing, disagreeing)
+        reasons = (
+            _why_unclear(history, final)
+            + _why_too_few_reads(history, final)
+            + _why_still_writing(history, differing, disagreeing)
+        )
         violations = [_violation(history, sure, key) for key in disagreeing[: options.listed]]
     else:
         violations, disagreeing = [], []
     model = (history.choice.text,) if history.choice else ()
-    rest = [] if reasons else [_what_is_rest(settle)]
+    rest = [] if reasons else [_quiescence_assumption(settle)]
     return CheckResult(
         examined={"keys": facts["keys_with_final_reads"], "final reads": len(final.entry)},
         violations=tuple(violations),
         violations_total=len(disagreeing),
         reasons=(*([history.undeclared] if history.undeclared else []), *reasons),
         method="final reads by key and replica",
-        rests_on=(*model, real_time.text, _who_is_a_replica(execution), *rest),
+        rests_on=(*model, real_time.text, _replica_assumption(execution), *rest),
         facts={"keys": len(history.sessions.names), "open_writes_nobody_read": history.sessions.unread, **facts},
         remark=_remark(facts),
     )
 
 
-def _undeclared(disagreeing: list[int]) -> Statement:
+def _why_not_quiescent(disagreeing: list[int]) -> Statement:
     seen = (
         f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} differ so far"
         if disagreeing
@@ -76,8 +80,8 @@ def _undeclared(disagreeing: list[int]) -> Statement:
     return Statement(Why.NOT_SETTLED, f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}")
 
 
-def _unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
-    """Operations that may have changed anything."""
+def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
+    """The reason if some operations may have changed anything."""
     if not len(final.unclear):
         return []
     first = history.execution.trace.event(int(history.operations.row[final.unclear[0]]))
@@ -85,13 +89,13 @@ def _unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
     return [Statement(Why.AMBIGUOUS, why)]
 
 
-def _unheard(history: SessionHistory, final: FinalReads) -> list[Statement]:
-    """Keys at which too few replicas were read from in the end."""
-    heard = final.heard()
+def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[Statement]:
+    """The reason if some keys have final reads from too few replicas."""
+    replica_counts = final.replica_counts()
     if not final.judged.any():
         return [Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be judged")]
-    wanted = min(2, replicas_there(history))
-    few = np.flatnonzero(final.judged & (heard < wanted))
+    wanted = min(2, count_replicas(history))
+    few = np.flatnonzero(final.judged & (replica_counts < wanted))
     if not len(few):
         return []
     some = history.key_name(int(few[0]))
@@ -100,8 +104,8 @@ def _unheard(history: SessionHistory, final: FinalReads) -> list[Statement]:
     return [Statement(Why.NOT_SETTLED, why)]
 
 
-def _restless(history: SessionHistory, differing: list[int], sure: list[int]) -> list[Statement]:
-    """Keys at which replicas differed in reads made while other keys were still written."""
+def _why_still_writing(history: SessionHistory, differing: list[int], sure: list[int]) -> list[Statement]:
+    """The reason if replicas differed only in reads made while other keys were still being written."""
     unsure = sorted(set(differing) - set(sure))
     if not unsure:
         return []
@@ -110,7 +114,7 @@ def _restless(history: SessionHistory, differing: list[int], sure: list[int]) ->
     return [Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written then")]
 
 
-def _what_is_rest(settle: int | None) -> Statement:
+def _quiescence_assumption(settle: int | None) -> Statement:
     if settle is None:
         return Statement(
             Assumed.FAULTS, "quiescence: nothing moved any more when each replica was read last (declared)"
@@ -119,28 +123,28 @@ def _what_is_rest(settle: int | None) -> Statement:
     return Statement(Assumed.FAULTS, text)
 
 
-def _who_is_a_replica(execution: Execution) -> Statement:
+def _replica_assumption(execution: Execution) -> Statement:
     if "replica.server" in execution.trace:
         return Statement(Assumed.SESSIONS, "replicas: as recorded (replica.server)")
     return Statement(Assumed.SESSIONS, "replicas: each client stands for one (assumed)")
 
 
 def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:
-    heard = final.heard()
+    replica_counts = final.replica_counts()
     return {
         "written_keys": int(final.judged.sum()),
-        "keys_with_final_reads": int((final.judged & (heard > 0)).sum()),
+        "keys_with_final_reads": int((final.judged & (replica_counts > 0)).sum()),
         "keys_that_differ": len(disagreeing),
         "replicas_heard": len(unique(final.replica)),
     }
 
 
 def _visibility(execution: Execution) -> dict[str, Any]:
-    """Within what each write became visible to the sessions that read its key."""
-    found = execution.derive(staleness_of)
-    operations, times = found.operations_behind, found.behind_ns
-    within: dict[str, Any] = {"stale_reads": len(found.stale), "operations": int(operations.max(initial=0))}
-    if found.clock is not None and not (times < 0).any():
+    """How long it took at most for a write to become visible to the sessions that read its key."""
+    staleness = execution.derive(staleness_of)
+    operations, times = staleness.operations_behind, staleness.behind_ns
+    within: dict[str, Any] = {"stale_reads": len(staleness.stale), "operations": int(operations.max(initial=0))}
+    if staleness.clock is not None and not (times < 0).any():
         within["time_ns"] = int(times.max(initial=0))
     return {"visible_within": within}
 
@@ -154,29 +158,29 @@ def _remark(facts: dict[str, Any]) -> str:
 
 
 def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violation:
-    """The values of one key, who read which, and who is behind."""
+    """The violation for one key: which replica returned which value, and which ones lag behind."""
     places = np.flatnonzero(final.key == key)
     by_value: dict[int, list[int]] = {}
     for place in places.tolist():
         by_value.setdefault(int(final.value[place]), []).append(place)
     replicas = {v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps)) for v, ps in by_value.items()}
-    # What most replicas have is taken for where they were going; the initial value never is.
+    # Assume that the replicas were converging on the most common value, other than the initial one.
     most = Counter({v: len(names) for v, names in replicas.items() if v}).most_common(1)
     laggards = [name for v, names in replicas.items() if not most or v != most[0][0] for name in names]
     of, written = history.sessions.operation, int(final.last_write[key])
     words = {v: history.answer(of[final.entry[ps[0]]]) for v, ps in by_value.items()}
-    told = [f"{words[v]} ({', '.join(names[:SHOWN])})" for v, names in list(replicas.items())[:SHOWN]]
+    clauses = [f"{words[v]} ({', '.join(names[:MAX_SHOWN])})" for v, names in list(replicas.items())[:MAX_SHOWN]]
     where = history.key_name(key)
     if len(by_value) > 1:
-        text = f"After the last write to {where} the replicas still answer differently: {', '.join(told)}."
+        text = f"After the last write to {where} the replicas still answer differently: {', '.join(clauses)}."
     else:
         why = "which nobody wrote" if final.unwritten[places[0]] else "the initial value: what was written is lost"
-        text = f"After the last write to {where} everybody reads {told[0]}, {why}."
-    reads = [int(of[final.entry[ps[-1]]]) for ps in list(by_value.values())[:SHOWN]]
+        text = f"After the last write to {where} everybody reads {clauses[0]}, {why}."
+    reads = [int(of[final.entry[ps[-1]]]) for ps in list(by_value.values())[:MAX_SHOWN]]
     facts = {
         "key": history.sessions.names[key],
-        "values": {words[v]: names[:LISTED] for v, names in replicas.items()},
-        "laggards": laggards[:LISTED],
+        "values": {words[v]: names[:MAX_LISTED] for v, names in replicas.items()},
+        "laggards": laggards[:MAX_LISTED],
     }
     ties = [(written, read, BEFORE) for read in reads]
     return history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts)

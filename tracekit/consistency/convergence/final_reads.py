@@ -1,4 +1,4 @@
-"""Final reads: what each replica answers at each key after the last write of it."""
+"""Final reads: what each replica returns for each key after the last write of that key."""
 
 from __future__ import annotations
 
@@ -18,18 +18,19 @@ SETTLE = "settle_ns"
 
 @immutable
 class FinalReads:
-    """The reads that began after every write of their key.
+    """The reads that began after every write of their key, sorted by key, replica and time.
 
     Attributes
     ----------
-    entry, key, replica, value, unwritten, rest: shape (r,): entry of the `Sessions`; key; replica; code of the value,
-        0 the initial one; whether nobody wrote it there; whether all writes of all keys were over; by key, then
-        replica, then real time.
-    names: the replicas that `replica` counts.
-    last_write: shape (keys,): the operation that is the last write of each key, -1 where none was made.
-    judged: shape (keys,): keys that were written, by operations of which it is known what they are.
-    unclear: operations because of which a key is not judged.
-    certain: shape (keys,): keys with a write that was answered, and none of the initial value: that is gone.
+    entry, key, replica: shape (r,). The entry is that of the `Sessions`.
+    value: shape (r,): the code of the value, or 0 for the initial one.
+    unwritten: shape (r,): whether nobody wrote that value to the key.
+    rest: shape (r,): whether all writes of all keys had finished.
+    names: the names of the replicas.
+    last_write: shape (keys,): the last write operation of each key, or -1.
+    judged: shape (keys,): keys that were written, and only by operations that can be understood.
+    certain: shape (keys,): keys that have lost their initial value, because a write completed and none restores it.
+    unclear: the operations because of which some key is not judged.
     """
 
     entry: Int64
@@ -44,19 +45,19 @@ class FinalReads:
     certain: Bool
     unclear: Int64
 
-    def heard(self) -> Int64:
+    def replica_counts(self) -> Int64:
         """Shape (keys,): how many replicas have final reads of each key."""
         pair = unique(self.key * (len(self.names) + 1) + self.replica) // (len(self.names) + 1)
         return np.bincount(pair, minlength=len(self.judged))
 
     def latest(self) -> FinalReads:
-        """Only the last of each replica at each key."""
+        """Keeps only each replica's last read of each key."""
         last = np.ones(len(self.entry), np.bool_)
         last[:-1] = (self.key[1:] != self.key[:-1]) | (self.replica[1:] != self.replica[:-1])
         return self._of(last)
 
     def at_rest(self) -> FinalReads:
-        """Only those that began after all writes of all keys were over."""
+        """Keeps only the reads that began after all writes of all keys had finished."""
         return self._of(self.rest)
 
     def _of(self, chosen: Bool) -> FinalReads:
@@ -64,62 +65,61 @@ class FinalReads:
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     def disagreeing(self) -> list[int]:
-        """Keys with different values, with the initial one although a write was answered, or with one of nobody."""
+        """Keys whose reads differ, return the initial value despite a completed write, or return an unwritten value."""
         low, high = (np.full(len(self.judged), filler) for filler in (NEVER, -1))
         np.minimum.at(low, self.key, self.value)
         np.maximum.at(high, self.key, self.value)
         lost, unwritten = np.zeros((2, len(self.judged)), np.bool_)
         lost[self.key[self.value == 0]] = True
         unwritten[self.key[self.unwritten]] = True
-        found: list[int] = np.flatnonzero((high >= 0) & ((low != high) | (lost & self.certain) | unwritten)).tolist()
-        return found
+        keys: list[int] = np.flatnonzero((high >= 0) & ((low != high) | (lost & self.certain) | unwritten)).tolist()
+        return keys
 
 
 def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
-    """The reads that began more than `settle` after the last write of their key was over. O(n log n).
+    """The reads that began more than `settle` after the last write of their key finished. O(n log n).
 
-    Whatever is no read counts as a write. One that was never answered counts by its invocation: it is over when
-    everything is.
+    Every operation other than a read counts as a write. For a write that never completed, its invocation counts.
     """
     sessions, operations = history.sessions, history.operations
     keys = len(sessions.names)
-    key_of, (writing, strange) = history.operations.keys[0], _writing(history)
+    key_of, (writing, unclear) = history.operations.keys[0], _find_writes(history)
     ends = np.where(operations.outcome == Outcome.OK, operations.end, operations.start)
     writes = np.flatnonzero(writing)
     answered, over = operations.outcome[writes] == Outcome.OK, ends[writes]
     order = writes[order_by(key_of[writes], over)]
     last_write = np.full(keys, -1)
     last_write[key_of[order]] = order
-    moment = np.full(keys, BEGINNING - 1)
-    np.maximum.at(moment, key_of[writes], over)
+    finished = np.full(keys, BEGINNING - 1)
+    np.maximum.at(finished, key_of[writes], over)
     certain = np.zeros(keys, np.bool_)
     certain[key_of[writes[answered]]] = True
     certain[sessions.key[sessions.write & isin(sessions.value, sessions.initial)]] = False
-    certain[sessions.unclear_keys] = False  # what was written may add up to the initial value
+    certain[sessions.unclear_keys] = False  # The updates may add up to the initial value.
     judged = (last_write >= 0) & (np.bincount(sessions.key, minlength=keys) > 0)
-    judged[key_of[strange]] = False
+    judged[key_of[unclear]] = False
     keyless = None in sessions.names and keys > 1
-    if keyless and (key_of[strange] == sessions.names.index(None)).any():
-        judged[:] = False  # without a key it may be about any
+    if keyless and (key_of[unclear] == sessions.names.index(None)).any():
+        judged[:] = False  # An operation without a key may affect any key.
     reads = np.flatnonzero(~sessions.write & judged[sessions.key])
     key, begun = sessions.key[reads].astype(np.int64), operations.start[sessions.operation[reads]]
     margin = settle + skew
-    late = np.flatnonzero((begun > moment[key]) & (begun != BEGINNING))
-    late = late[begun[late] - margin > moment[key[late]]]
+    late = np.flatnonzero((begun > finished[key]) & (begun != BEGINNING))
+    late = late[begun[late] - margin > finished[key[late]]]
     reads, key, begun = reads[late], key[late], begun[late]
     replica, names = _replicas(history, reads)
     at = order_by(key, replica, begun, reads)
     value = np.where(isin(sessions.value[reads], sessions.initial), 0, sessions.value[reads])
-    value = _without_order(history, reads, value)
+    value = _normalize_sets(history, reads, value)
     unwritten = sessions.source[reads] == UNWRITTEN
     rest = begun - margin > ends[writing].max(initial=BEGINNING)
     return FinalReads(
-        reads[at], key[at], replica[at], value[at], unwritten[at], rest[at], names, last_write, judged, certain, strange
+        reads[at], key[at], replica[at], value[at], unwritten[at], rest[at], names, last_write, judged, certain, unclear
     )
 
 
-def _writing(history: SessionHistory) -> tuple[Bool, Int64]:
-    """Operations that may have changed something, those that nobody read as well; and those that nobody can tell."""
+def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
+    """The operations that may have changed something, including unread ones, and those that cannot be understood."""
     operations = history.operations
     f, happened = operations.f, operations.outcome != Outcome.FAIL
     if f is None or f.texts is None:
@@ -129,10 +129,10 @@ def _writing(history: SessionHistory) -> tuple[Bool, Int64]:
     return writes, np.flatnonzero(operations.doubtful | (happened & ~f.present))
 
 
-def _without_order(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
-    """Values with lists that hold the same members made equal, at keys that are sets: `add` was called there.
+def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
+    """Gives lists with the same members the same code, for keys that are sets because `add` was called on them.
 
-    How a recorder lists the members of a set is its own matter.
+    A recorder may list the members of a set in any order.
     """
     sessions, operations = history.sessions, history.operations
     f, answers = operations.f, operations.returned
@@ -158,8 +158,8 @@ def _sorted_members(text: str) -> str:
     return "[" + ",".join(sorted(orjson.dumps(m, option=orjson.OPT_SORT_KEYS).decode() for m in members)) + "]"
 
 
-def replicas_there(history: SessionHistory) -> int:
-    """How many replicas the recording knows of: those that answered; where they are not recorded, all clients."""
+def count_replicas(history: SessionHistory) -> int:
+    """The number of replicas that responded, or the number of clients if replicas are not recorded."""
     trace = history.execution.trace
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:
@@ -168,14 +168,14 @@ def replicas_there(history: SessionHistory) -> int:
 
 
 def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
-    """Which replica answered each read: the one recorded, else the client stands for one; and their names."""
+    """The replica that served each read, and the replicas' names. If none is recorded, each client has its own."""
     sessions, trace = history.sessions, history.execution.trace
     replica = sessions.process[sessions.session[reads]].astype(np.int64)
     names = list(trace.processes)
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:
         rows = history.operations.completion[sessions.operation[reads]]
-        told = server.present[rows]
-        replica = np.where(told, len(names) + np.where(told, server.values[rows], 0), replica)
+        recorded = server.present[rows]
+        replica = np.where(recorded, len(names) + np.where(recorded, server.values[rows], 0), replica)
         names += server.texts.to_pylist()
     return replica, names

@@ -1,4 +1,4 @@
-"""Strong eventual consistency: who was delivered the same updates is in the same state."""
+"""Strong eventual consistency: replicas that have delivered the same updates are in the same state."""
 
 from __future__ import annotations
 
@@ -17,43 +17,43 @@ from tracekit.rules.timeline import Timeline, splitmix64
 from tracekit.trace.schema import Kind
 
 DELIVER, STATE, RESET = "replica.deliver", "replica.state", "replica.reset"
-SHOWN = 3
-"""Updates that a sentence names."""
+MAX_SHOWN = 3
+"""The number of updates that a sentence names."""
 
 
 @immutable
 class Deliveries(Facts):
-    """Updates that a replica applied; life: the place at which it began, or was last reset."""
+    """Updates that a replica applied. `incarnation` is the position of the replica's start or last reset."""
 
     update: Int64
-    life: Int64
+    incarnation: Int64
 
 
 @immutable
 class States(Facts):
-    """Recorded states; delivered: a number for the set of updates before, the same for the same ones."""
+    """Recorded states. `delivered` is a fingerprint of the set of updates applied before each."""
 
     digest: Int64
     delivered: Int64
-    life: Int64
+    incarnation: Int64
 
 
 class Replicas(Timeline):
-    """What replicas were delivered, and their states.
+    """The deliveries and states of all replicas.
 
     Attributes
     ----------
-    deliveries: each update once a life.
+    deliveries: the first delivery of each update in each incarnation.
     """
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         update, digest, places = self.values("replica.update"), self.values("replica.digest"), np.arange(len(self.rows))
-        life = np.maximum.accumulate(np.where(self.first | self.named(RESET), places, 0))
+        incarnation = np.maximum.accumulate(np.where(self.first | self.named(RESET), places, 0))
         delivered = self.named(DELIVER)
         at = places[delivered & (update >= 0)]
-        self.deliveries = Deliveries(at, update[at], life[at]).first("life", "update").by("at")
-        # Sums of a number drawn for each update: two sets have the same one in one of 2^64 runs.
+        self.deliveries = Deliveries(at, update[at], incarnation[at]).first("incarnation", "update").by("at")
+        # The fingerprint is a sum of pseudorandom numbers. Two sets collide with probability 2^-64.
         drawn = splitmix64(int(update.max(initial=0)) + 1)
         added = np.zeros(len(places), np.int64)
         added[self.deliveries.at] = drawn[self.deliveries.update]
@@ -63,21 +63,21 @@ class Replicas(Timeline):
             self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
         )
         states = self.named(STATE)
-        if len(unique(digest[states & (digest >= 0) & (total[:-1] == total[life])])) > 1:
-            # States differ before any update: a replica that records no delivery may have applied some.
+        if len(unique(digest[states & (digest >= 0) & (total[:-1] == total[incarnation])])) > 1:
+            # States differ before any update, so a replica that records no delivery may still have applied some.
             unknown |= ~self.shows(delivered)[self.process]
         self.unclear = places[states & (unknown | (digest < 0))]
         at = places[states & ~unknown & (digest >= 0)]
-        self.states = States(at, digest[at], total[at] - total[life[at]], life[at])
+        self.states = States(at, digest[at], total[at] - total[incarnation[at]], incarnation[at])
 
     def updates(self, state: States) -> list[str]:
-        """The names of those delivered before one state."""
-        before = (self.deliveries.life == state.life) & (self.deliveries.at < state.at)
+        """The names of the updates that were delivered before one state."""
+        before = (self.deliveries.incarnation == state.incarnation) & (self.deliveries.at < state.at)
         return [str(self.value("replica.update", at)) for at in self.deliveries[before].at]
 
 
 def _nothing_else(execution: Execution) -> bool:
-    """Whether only updates and states are recorded: then this is the question."""
+    """Whether only updates and states are recorded, in which case this check decides the verdict."""
     trace = execution.trace
     return trace.names <= {DELIVER, STATE, RESET} and bool(trace.is_kind(Kind.INTERNAL).all())
 
@@ -94,7 +94,7 @@ def strong_eventual(replicas: Replicas) -> Finding:
         _, pair = first_difference(replicas.in_file_order(states), "digest")
         first, second = (replicas.name(at) for at in pair.at)
         updates = sorted(replicas.updates(pair[:1]))
-        named = ", ".join(updates[:SHOWN]) + (", ..." if len(updates) > SHOWN else "")
+        named = ", ".join(updates[:MAX_SHOWN]) + (", ..." if len(updates) > MAX_SHOWN else "")
         had = f"the same {count(len(updates), 'update')} ({named})" if updates else "no updates"
         digests = " and ".join(str(replicas.value("replica.digest", at)) for at in pair.at)
         text = (

@@ -1,4 +1,4 @@
-"""Chooses, key by key, the method that decides whether it is linearizable, and says which and why."""
+"""Chooses the method that decides each key, and records which one it was and why."""
 
 from __future__ import annotations
 
@@ -7,55 +7,53 @@ from dataclasses import replace
 from functools import partial
 
 from tracekit.base.arrays import Bool
-from tracekit.consistency.cells import Cells, of_keys
 from tracekit.consistency.findings import Findings
 from tracekit.consistency.linearizability import registers, revisions
-from tracekit.consistency.linearizability.containers import growing as containers_growing
-from tracekit.consistency.linearizability.containers import judge as containers
-from tracekit.consistency.linearizability.repeated import judge as sweeps
-from tracekit.consistency.linearizability.repeated import queues, stacks
-from tracekit.consistency.linearizability.search import judge as search
+from tracekit.consistency.linearizability.containers import distinct, growing
+from tracekit.consistency.linearizability.repeated import beam, queues, stacks
+from tracekit.consistency.linearizability.search import exhaustive
+from tracekit.consistency.subhistories import Subhistories, of_keys
 from tracekit.execution import Budget
 
 LONG = 60
-"""Queues and stacks of more operations have methods of their own; the search gives shorter ones an order or a core."""
+"""Queues and stacks with more operations use the sweeps. Shorter ones are searched, which gives better evidence."""
 
 SWEEPS = {
     "queue": ("queues", "sweep of queues (a value enqueued twice)", queues.Queue),
     "stack": ("stacks", "dynamic programming over frontiers (a value pushed twice, or a peek)", stacks.Stack),
 }
-"""By model: a name for facts, the method and why, and what judges one key."""
+"""For each model: the method's name in the facts, its description, and the class that judges one key."""
 
 
-def judge(cells: Cells, budget: Budget, numbered: bool = True) -> Findings:
-    """Judges every key by the first method that takes it.
+def judge(subhistories: Subhistories, budget: Budget, numbered: bool = True) -> Findings:
+    """Judges every key with the first method that accepts it.
 
-    Where a store numbered its changes, that order may be one. Zones and containers need values that are written, or
-    inserted, once; of other queues and stacks no order of members is fixed before one leaves; all others are searched.
+    The store's own revisions may already be a linearization. Zones and containers need values that are written or
+    inserted only once. Other long queues and stacks are swept, and everything else is searched.
 
-    numbered: whether the store's numbers may be used.
+    numbered: whether the store's revisions may be used.
     """
-    choice, left = cells.history.choice, cells.sizes > 0
-    found = Findings()
+    choice, left = subhistories.history.choice, subhistories.sizes > 0
+    findings = Findings()
 
-    def take(name: str, method: str, chosen: Bool, decide: Callable[[Cells], Findings]) -> None:
-        nonlocal found, left
-        judged = decide(of_keys(cells, chosen & left))
+    def take(name: str, method: str, chosen: Bool, decide: Callable[[Subhistories], Findings]) -> None:
+        nonlocal findings, left
+        judged = decide(of_keys(subhistories, chosen & left))
         kept = chosen & left
         kept[list(judged.declined)] = False
         left = left & ~kept
-        found |= replace(judged, methods={name: (method, int(kept.sum()))})
+        findings |= replace(judged, methods={name: (method, int(kept.sum()))})
 
-    unique = registers.written_once(cells)
+    unique = registers.written_once(subhistories)
     asserted = choice is not None and choice.revision_asserts
-    by_number = (~unique | asserted) & numbered & (cells.actions.calls is None)
+    by_number = (~unique | asserted) & numbered & (subhistories.actions.calls is None)
     take("revisions", "order of revisions (the store's own)", by_number, revisions.decide)
     take("zones", "zones (unique values)", unique, registers.decide)
     by_size = "reads by size (a set that only grows)"
-    take("growing sets", by_size, containers_growing.decidable(cells), containers_growing.decide)
+    take("growing sets", by_size, growing.decidable(subhistories), growing.decide)
     contained = "decrease and conquer (no value inserted twice)"
-    take("containers", contained, containers.decidable(cells), containers.decide)
-    if cells.history.model.name in SWEEPS and (choice is None or not choice.filled):
-        name, method, sweep = SWEEPS[cells.history.model.name]
-        take(name, method, cells.sizes > LONG, partial(sweeps.decide, budget=budget, sweep=sweep))
-    return found | search.decide(of_keys(cells, left), budget)
+    take("containers", contained, distinct.decidable(subhistories), distinct.decide)
+    if subhistories.history.model.name in SWEEPS and (choice is None or not choice.filled):
+        name, method, sweep = SWEEPS[subhistories.history.model.name]
+        take(name, method, subhistories.sizes > LONG, partial(beam.decide, budget=budget, sweep=sweep))
+    return findings | exhaustive.decide(of_keys(subhistories, left), budget)

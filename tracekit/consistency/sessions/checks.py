@@ -1,4 +1,4 @@
-"""The four session guarantees, each by its own visibility and one order of all writes."""
+"""The four session guarantees. Each has its own notion of visibility, and needs one order of all writes."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from functools import partial
 import numpy as np
 
 from tracekit.base.arrays import Int32, order_by
-from tracekit.consistency.causal.certificate import emitted, omitted
-from tracekit.consistency.session_history import Found, SessionHistory, session_check, session_history
+from tracekit.consistency.causal.certificate import omission, topological_sort
+from tracekit.consistency.session_history import SessionFindings, SessionHistory, session_check, session_history
 from tracekit.consistency.sessions.order import (
     Axiom,
     Constraints,
-    Places,
+    SessionKeyIndex,
     constraints_of,
     cycles,
     missed,
@@ -28,86 +28,95 @@ OWN_ORDER = "each client's writes in its own order"
 
 
 @session_check("session.read-your-writes", METHOD)
-def read_your_writes(history: SessionHistory, options: Options) -> Found:
+def read_your_writes(history: SessionHistory, options: Options) -> SessionFindings:
     """A client's reads know what it wrote before."""
     return _judge(history, (Axiom.READ_YOUR_WRITES,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
 @session_check("session.monotonic-reads", METHOD)
-def monotonic_reads(history: SessionHistory, options: Options) -> Found:
+def monotonic_reads(history: SessionHistory, options: Options) -> SessionFindings:
     """What a client has seen stays seen: its reads of a key never go back."""
     return _judge(history, (Axiom.MONOTONIC_READS,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
 @session_check("session.monotonic-writes", METHOD)
-def monotonic_writes(history: SessionHistory, options: Options) -> Found:
+def monotonic_writes(history: SessionHistory, options: Options) -> SessionFindings:
     """Everybody whose reads are monotonic sees a client's writes in the order in which it made them."""
     return _judge(history, (Axiom.MONOTONIC_READS, Axiom.MONOTONIC_WRITES))
 
 
 @session_check("session.writes-follow-reads", METHOD)
-def writes_follow_reads(history: SessionHistory, options: Options) -> Found:
+def writes_follow_reads(history: SessionHistory, options: Options) -> SessionFindings:
     """A write comes after everything that its client had read."""
     return _judge(history, (Axiom.WRITES_FOLLOW_READS,), Axiom.MONOTONIC_READS, "monotonic reads")
 
 
-def places_of(execution: Execution) -> Places:
-    """The operations by session and key; ask through `execution.derive`."""
-    return Places.of(execution.derive(session_history).sessions)
+def index_of(execution: Execution) -> SessionKeyIndex:
+    """The operations sorted by session and key. Use it through `execution.derive`."""
+    return SessionKeyIndex.of(execution.derive(session_history).sessions)
 
 
-def recorded_places(execution: Execution) -> Int32:
-    """The place of every operation of the sessions in the recording; ask through `execution.derive`."""
+def recorded_ranks(execution: Execution) -> Int32:
+    """The rank of each session entry in the recording. Use it through `execution.derive`."""
     operation = execution.derive(session_history).sessions.operation
     place = np.empty(len(operation), np.int32)
-    place[order_by(operation)] = np.arange(len(operation))  # operations are in the order of their first rows
+    place[order_by(operation)] = np.arange(len(operation))  # Operations are numbered in the order of their first rows.
     return place
 
 
-def _broken(
+def _find_violations(
     history: SessionHistory, axioms: tuple[Axiom, ...], most: int
 ) -> tuple[Constraints, list[Callable[[], Violation]], int]:
-    """What some guarantees together demand of the order of writes; the first breaches, and how many there are."""
+    """The constraints of some guarantees on the order of writes, the first violations, and the number of all."""
     sessions, derive = history.sessions, history.execution.derive
-    places = derive(places_of)
-    constraints = constraints_of(sessions, places, axioms[0])
+    index = derive(index_of)
+    constraints = constraints_of(sessions, index, axioms[0])
     for axiom in axioms[1:]:
-        constraints += constraints_of(sessions, places, axiom)
+        constraints += constraints_of(sessions, index, axiom)
     broken: list[Callable[[], Violation]] = []
-    knots, found = cycles(constraints, derive(recorded_places), most)
+    components, short_cycles = cycles(constraints, derive(recorded_ranks), most)
     for axiom in axioms:
-        pairs = missed(sessions, places, axiom)
-        knots += len(pairs)
+        pairs = missed(sessions, index, axiom)
+        components += len(pairs)
         broken += [partial(initial_read, history, axiom, *pair) for pair in pairs[:most].tolist()]
-    return constraints, broken + [partial(cycle_of_writes, history, constraints, cycle) for cycle in found], knots
+    return (
+        constraints,
+        broken + [partial(cycle_of_writes, history, constraints, cycle) for cycle in short_cycles],
+        components,
+    )
 
 
-def _judge(history: SessionHistory, axioms: tuple[Axiom, ...], besides: Axiom | None = None, what: str = "") -> Found:
-    """besides: a guarantee that is not judged; the facts say whether, with it, the verdict would be another."""
+def _judge(
+    history: SessionHistory, axioms: tuple[Axiom, ...], besides: Axiom | None = None, what: str = ""
+) -> SessionFindings:
+    """Judges some guarantees together.
+
+    besides: another guarantee. The facts say whether adding it would change the verdict.
+    """
     derive = history.execution.derive
-    constraints, broken, total = _broken(history, axioms, history.execution.options.listed)
+    constraints, broken, total = _find_violations(history, axioms, history.execution.options.listed)
     facts: dict[str, object] = {"constraints": len(constraints.start)}
     if total or len(history.thin_air()):
-        return Found(broken, total, facts=facts)
+        return SessionFindings(broken, total, facts=facts)
     remark = ""
     if besides is not None:
-        both = constraints + constraints_of(history.sessions, derive(places_of), besides)
-        knots, cycle = cycles(both, derive(recorded_places), 1)
-        # The other guarantee's own breaches are its own matter.
-        apart = knots and not _broken(history, (besides,), 0)[2]
+        both = constraints + constraints_of(history.sessions, derive(index_of), besides)
+        components, cycle = cycles(both, derive(recorded_ranks), 1)
+        # Violations of the other guarantee alone are reported by its own check.
+        apart = components and not _find_violations(history, (besides,), 0)[2]
         facts["holds_with_" + besides.name.lower()] = not apart
         if apart:
             facts["with_" + besides.name.lower()] = cycle_of_writes(history, both, cycle[0]).summary
             words = axioms[0].name.lower().replace("_", " ")
             remark = f"{words}, but not together with {what}" + _overwritten(history, axioms, facts)
-    return Found(facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints))
+    return SessionFindings(facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints))
 
 
 def _overwritten(history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict[str, object]) -> str:
-    """``: 1 read returns what its own client had overwritten (first: ...)``, where read your writes alone allows it."""
+    """The remark about reads of the client's own overwritten writes, which read your writes alone allows."""
     if Axiom.READ_YOUR_WRITES not in axioms:
         return ""
-    reads = stale_own_reads(history.sessions, history.execution.derive(places_of))
+    reads = stale_own_reads(history.sessions, history.execution.derive(index_of))
     facts["reads_of_own_overwritten_writes"] = len(reads)
     if not len(reads):
         return ""
@@ -117,15 +126,15 @@ def _overwritten(history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict
 
 
 def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints: Constraints) -> dict[str, object]:
-    """An order of all writes that fulfils the demands: each read returns the last of the writes it must see."""
+    """An order of all writes in which each read returns the last of the writes that it must see."""
     sessions, names = history.sessions, [axiom.name.lower().replace("_", "-") for axiom in axioms]
-    if left_out := omitted("write-order", len(sessions)):
+    if left_out := omission("write-order", len(sessions)):
         return left_out
     before: dict[int, list[int]] = {}
     for start, end in zip(constraints.start.tolist(), constraints.end.tolist(), strict=True):
         before.setdefault(end, []).append(start)
     writes = np.flatnonzero(sessions.write)
-    writes = writes[order_by(history.execution.derive(recorded_places)[writes])]
-    order = [u for u in emitted(writes.tolist(), lambda u: before.get(u, ())) if u < len(sessions)]
+    writes = writes[order_by(history.execution.derive(recorded_ranks)[writes])]
+    order = [u for u in topological_sort(writes.tolist(), lambda u: before.get(u, ())) if u < len(sessions)]
     events = [history.event(operation) for operation in sessions.operation[order]]
     return {"kind": "write-order", "guarantees": names, "order": events}

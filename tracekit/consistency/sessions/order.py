@@ -1,7 +1,7 @@
-"""What the session guarantees demand of the one order of all writes: constraints, with linearly many edges.
+"""The constraints that session guarantees put on the order of writes, as a graph with linearly many edges.
 
-Nodes are the entries of the `Sessions`, and behind them gatherers: a gatherer comes after a growing set of writes, so
-that one edge out of it stands for an edge out of each.
+The nodes are the entries of the `Sessions`, followed by auxiliary *gatherer* nodes. A gatherer comes after a growing
+set of writes, so one edge out of it replaces an edge out of each of them.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from tracekit.history.sessions import INITIAL, Sessions
 from tracekit.kernels.engine import kernels
 
 SEEDS = 20
-"""Nodes of a component from which a shorter cycle is looked for."""
+"""The number of nodes of a component from which a short cycle is searched for."""
 
 SMALL = 10_000
-"""Components of more nodes are searched from a few nodes only."""
+"""Larger components are searched from only a few nodes."""
 
 
 class Axiom(IntEnum):
@@ -36,15 +36,15 @@ class Axiom(IntEnum):
 
 @immutable
 class Constraints:
-    """Edges of the order of writes.
+    """Edges that the order of writes must respect.
 
     Attributes
     ----------
-    start, end: shape (e,): entries, or gatherers from ``len(sessions)`` on.
-    axiom: shape (e,): `Axiom`.
-    read: shape (e,): the read that the constraint comes from; -1 where it is on another edge of the gatherer, or none.
-    before: shape (e,): for monotonic reads the session's earlier read, else -1.
-    beside: shape (gatherers,): the write that each gatherer stands beside: after it, or before where `ahead`.
+    start, end: shape (e,): entries, or gatherers, which are numbered from ``len(sessions)``.
+    axiom: shape (e,): the `Axiom` of each edge.
+    read: shape (e,): the read that causes the edge; -1 if there is none or another edge of the gatherer has it.
+    before: shape (e,): for monotonic reads, the session's earlier read; else -1.
+    beside: shape (gatherers,): the write that each gatherer directly follows, or directly precedes if `ahead`.
     """
 
     start: Int32
@@ -64,7 +64,7 @@ class Constraints:
         beside: Int64 | None = None,
         ahead: bool = False,
     ) -> Constraints:
-        """Edges of one guarantee: start, end and read of each part."""
+        """The edges of one guarantee. Each part is (start, end, read)."""
         start, end, read = (np.concatenate(column, dtype=np.int32) for column in zip(*parts, strict=True))
         n = len(start)
         return cls(
@@ -78,21 +78,21 @@ class Constraints:
         )
 
     def __add__(self, other: Constraints) -> Constraints:
-        """Both together; at most one of them has gatherers."""
+        """The union of both. At most one of them may have gatherers."""
         assert not (len(self.beside) and len(other.beside)), "gatherers of both would have the same numbers"
         names = ("start", "end", "axiom", "read", "before", "beside")
         both = {name: np.concatenate([getattr(self, name), getattr(other, name)]) for name in names}
         return replace(self, ahead=self.ahead or other.ahead, **both)
 
     def in_cycles(self, place: Int32) -> Int64:
-        """Edges that can be part of a cycle: int64, those between nodes that some edge backwards in the file spans.
+        """The edges that can lie on a cycle: those whose ends are both spanned by an edge that points back in the file.
 
-        A cycle that leads from an earlier operation to a later one must come back, and over every operation between:
-        each of its nodes lies between the ends of one of its edges backwards. O(e). place: as of `cycles`.
+        A cycle that goes forward must come back over every operation in between, so each of its nodes lies between the
+        ends of one of its backward edges. O(e). place: see `cycles`.
         """
-        # A gatherer stands right behind its write, or right before it.
-        moment = np.concatenate([3 * place, 3 * place[self.beside] + (-1 if self.ahead else 1)]) + 1
-        start, end = moment[self.start], moment[self.end]
+        # Each gatherer is placed right after its write, or right before it.
+        rank = np.concatenate([3 * place, 3 * place[self.beside] + (-1 if self.ahead else 1)]) + 1
+        start, end = rank[self.start], rank[self.end]
         back = start >= end
         depth = np.bincount(end[back], minlength=3 * len(place) + 2)
         depth -= np.bincount(start[back] + 1, minlength=len(depth) + 1)[: len(depth)]
@@ -101,20 +101,21 @@ class Constraints:
 
 
 @immutable
-class Places:
-    """The entries session by session and, within each, key by key, in program order.
+class SessionKeyIndex:
+    """The entries sorted by session, then key, then program order.
 
     Attributes
     ----------
-    entry: shape (n,): the entries in that order. group: shape (n,): where the group of each place begins.
+    entry: shape (n,): the entries in that order.
+    group: shape (n,): for each position, where its session and key begin.
     """
 
     entry: Int64
     group: Int64
 
     @classmethod
-    def of(cls, sessions: Sessions) -> Places:
-        """O(n log n)."""
+    def of(cls, sessions: Sessions) -> SessionKeyIndex:
+        """Sorts the entries. O(n log n)."""
         code = sessions.session.astype(np.int64) * len(sessions.names) + sessions.key
         entry = order_by(code)
         code = code[entry]
@@ -123,32 +124,32 @@ class Places:
         return cls(entry, np.maximum.accumulate(np.where(first, np.arange(len(code)), 0)))
 
     def previous(self, chosen: Bool) -> Int64:
-        """For each place the last chosen place before it in its group, -1 where there is none."""
+        """For each position, the last chosen position before it in its group, or -1."""
         at = np.full(len(chosen), -1)
         at[1:] = np.maximum.accumulate(np.where(chosen, np.arange(len(chosen)), -1))[:-1]
         return np.where(at >= self.group, at, -1)
 
 
-def missed(sessions: Sessions, places: Places, axiom: Axiom) -> Int64:
-    """Reads of the initial value to which a write of the key must have been visible, and the entry that shows it.
+def missed(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> Int64:
+    """int64, shape (m, 2): reads of the initial value that should have seen a write, each with the proof.
 
-    int64, shape (m, 2). The entry is the session's own write, or its earlier read of another value.
+    The proof is the entry of the session's own write, or of its earlier read of another value.
     """
-    shows = _shows(sessions, axiom)[places.entry]
-    last = places.previous(shows)
-    wrong = np.flatnonzero((sessions.source[places.entry] == INITIAL) & (last >= 0))
-    return np.stack([places.entry[wrong], places.entry[last[wrong]]], axis=1)
+    shows = _shows(sessions, axiom)[index.entry]
+    last = index.previous(shows)
+    wrong = np.flatnonzero((sessions.source[index.entry] == INITIAL) & (last >= 0))
+    return np.stack([index.entry[wrong], index.entry[last[wrong]]], axis=1)
 
 
-def stale_own_reads(sessions: Sessions, places: Places) -> Int64:
-    """Reads that return a write of their own session after it had written the key again."""
-    own = (sessions.write & ~sessions.open)[places.entry]
-    source, last = sessions.source[places.entry].astype(np.int64), places.previous(own)
+def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
+    """Reads that return a write of their own session after that session wrote the key again."""
+    own = (sessions.write & ~sessions.open)[index.entry]
+    source, last = sessions.source[index.entry].astype(np.int64), index.previous(own)
     reads = np.flatnonzero((source >= 0) & (last >= 0))
-    written, latest = source[reads], places.entry[last[reads]]
-    # Entries of a session ascend in program order.
+    written, latest = source[reads], index.entry[last[reads]]
+    # The entries of a session ascend in program order.
     stale = (sessions.session[written] == sessions.session[latest]) & (written < latest) & ~sessions.open[written]
-    return np.sort(places.entry[reads[stale]])
+    return np.sort(index.entry[reads[stale]])
 
 
 def _shows(sessions: Sessions, axiom: Axiom) -> Bool:
@@ -159,34 +160,32 @@ def _shows(sessions: Sessions, axiom: Axiom) -> Bool:
     return np.zeros(len(sessions), np.bool_)
 
 
-def constraints_of(sessions: Sessions, places: Places, axiom: Axiom) -> Constraints:
-    """What one guarantee demands of the order of writes. O(n)."""
+def constraints_of(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> Constraints:
+    """The constraints of one guarantee on the order of writes. O(n)."""
     if axiom is Axiom.READ_YOUR_WRITES:
-        return _own_writes(sessions, places)
+        return _own_writes(sessions, index)
     if axiom is Axiom.MONOTONIC_READS:
-        return _reads(sessions, places)
+        return _reads(sessions, index)
     if axiom is Axiom.MONOTONIC_WRITES:
         return _writes(sessions)
     return _after_reads(sessions)
 
 
-def _reads(sessions: Sessions, places: Places) -> Constraints:
-    """What a session read stays visible: of two of its reads at a key, the earlier's write is not the later one.
+def _reads(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
+    """Monotonic reads: of two reads of a key in a session, the later one does not see an earlier write.
 
-    From one read to the next is enough: each comes after all that were read before it.
+    Edges between consecutive reads are enough, by transitivity.
     """
-    source = sessions.source[places.entry].astype(np.int64)
-    before = places.previous(source >= 0)
+    source = sessions.source[index.entry].astype(np.int64)
+    before = index.previous(source >= 0)
     at = np.flatnonzero((source >= 0) & (before >= 0))
     at = at[source[at] != source[before[at]]]
     earlier = before[at]
-    return Constraints.of(
-        Axiom.MONOTONIC_READS, [(source[earlier], source[at], places.entry[at])], places.entry[earlier]
-    )
+    return Constraints.of(Axiom.MONOTONIC_READS, [(source[earlier], source[at], index.entry[at])], index.entry[earlier])
 
 
 def _writes(sessions: Sessions) -> Constraints:
-    """A session's writes are in its own order; nothing comes after a write that was not answered."""
+    """Monotonic writes: a session's writes keep their order. Nothing has to follow a write that never completed."""
     entry = np.arange(len(sessions))
     answered = np.zeros(len(sessions), np.int64)
     answered[1:] = np.maximum.accumulate(np.where(sessions.write & ~sessions.open, entry, -1))[:-1]
@@ -196,7 +195,7 @@ def _writes(sessions: Sessions) -> Constraints:
 
 
 def _after_reads(sessions: Sessions) -> Constraints:
-    """What a session read comes before all that it writes later: gathered at the next write, and from there on."""
+    """Writes follow reads: whatever a session read precedes all its later writes, through a chain of gatherers."""
     n = len(sessions)
     entry = np.arange(n)
     ends = sessions.starts[1:][sessions.session]
@@ -204,7 +203,7 @@ def _after_reads(sessions: Sessions) -> Constraints:
     if n:
         following[:-1] = np.minimum.accumulate(np.where(sessions.write, entry, n)[::-1])[::-1][1:]
     reads = np.flatnonzero((sessions.source >= 0) & (following < ends))
-    home, gatherer = factorize(following[reads])  # each gatherer stands right before a write
+    home, gatherer = factorize(following[reads])  # Each gatherer is placed right before a write.
     parts = [(sessions.source[reads].astype(np.int64), n + gatherer, reads)]
     nothing = np.full(len(home), -1)
     goes_on = np.flatnonzero(sessions.session[home[1:]] == sessions.session[home[:-1]])
@@ -217,17 +216,18 @@ def _after_reads(sessions: Sessions) -> Constraints:
     return Constraints.of(Axiom.WRITES_FOLLOW_READS, parts, beside=home, ahead=True)
 
 
-def _own_writes(sessions: Sessions, places: Places) -> Constraints:
-    """A session's own writes are visible to its reads: at a key all but the one read come before that one.
+def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
+    """Read your writes: a session's earlier writes of a key precede the write that it reads.
 
-    A gatherer after each write stands for it and those of the session at the key before it. If the write read is one
-    of them, those before it are gathered; those between it and the read come before it one by one: up to the next
-    write that the session itself read, which is enough, for that one comes after the first by a read of its own.
+    The gatherer after each write represents that write and the session's earlier writes of the key. If the session
+    reads one of its own writes, the earlier ones use the gatherer. Those between that write and the read get one edge
+    each, but only up to the next own write that the session read. That is enough, because the read of that one orders
+    the rest.
     """
-    n, entry = len(sessions), places.entry
+    n, entry = len(sessions), index.entry
     own = (sessions.write & ~sessions.open)[entry]
     source = sessions.source[entry].astype(np.int64)
-    last = places.previous(own)
+    last = index.previous(own)
     mine = np.flatnonzero(own)
     nothing = np.full(len(mine), -1)
     parts = [(entry[mine], n + mine, nothing)]
@@ -237,44 +237,47 @@ def _own_writes(sessions: Sessions, places: Places) -> Constraints:
     place = np.empty(n, np.int64)
     place[entry] = np.arange(n)
     written = place[source[reads]]
-    of_own = (places.group[written] == places.group[reads]) & own[written] & (written < reads)
+    of_own = (index.group[written] == index.group[reads]) & own[written] & (written < reads)
     foreign = reads[~of_own]
     parts.append((n + last[foreign], source[foreign], entry[foreign]))
     reads, written = reads[of_own], written[of_own]
     earlier = last[written] >= 0
     parts.append((n + last[written[earlier]], entry[written[earlier]], entry[reads[earlier]]))
-    parts.append(_replaced(entry, own, last, reads, written))
+    parts.append(_overwritten_own_writes(entry, own, last, reads, written))
     return Constraints.of(Axiom.READ_YOUR_WRITES, parts, beside=entry)
 
 
-def _replaced(entry: Int64, own: Bool, last: Int64, reads: Int64, written: Int64) -> tuple[Int64, Int64, Int64]:
-    """The own writes between an own write and a later read of it, which must come before it."""
+def _overwritten_own_writes(
+    entry: Int64, own: Bool, last: Int64, reads: Int64, written: Int64
+) -> tuple[Int64, Int64, Int64]:
+    """The edges from a session's writes that lie between one of its writes and a later read of that write."""
     latest = order_by(written, reads)
     reads, written = reads[latest], written[latest]
     final = np.ones(len(written), np.bool_)
     final[:-1] = written[1:] != written[:-1]
     reads, written = reads[final], written[final]
     until = last[reads]
-    until[:-1] = np.minimum(until[:-1], written[1:])  # of another group it lies behind the read, and changes nothing
+    # A write of another group lies after the read, so it changes nothing.
+    until[:-1] = np.minimum(until[:-1], written[1:])
     rank = np.cumsum(own)
     count = np.maximum(rank[until] - rank[written], 0)
     mine = np.flatnonzero(own)
-    first = np.repeat(rank[written], count)  # the place after a write with rank i is mine[i]
+    first = np.repeat(rank[written], count)  # The own write after the one with rank i is mine[i].
     offset = np.arange(len(first)) - np.repeat(np.cumsum(count) - count, count)
     between = mine[first + offset]
     return entry[between], entry[np.repeat(written, count)], entry[np.repeat(reads, count)]
 
 
 def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list[Int64]]:
-    """How many knots the constraints have (components with a cycle), and a short cycle of each of the first.
+    """The number of strongly connected components with a cycle, and a short cycle for each of the first `most`.
 
-    A cycle is an array of edges. O(nodes + edges), and a breadth-first search a seed. place: shape (n,), of the
-    entries in the recording.
+    A cycle is an array of edges. O(nodes + edges), plus one breadth-first search per seed.
+    place: shape (n,), the rank of each entry in the recording.
     """
     chosen = constraints.in_cycles(place)
     if not len(chosen):
         return 0, []
-    tail, head, nodes = _renumbered(constraints.start[chosen], constraints.end[chosen], len(place))
+    tail, head, nodes = _renumber(constraints.start[chosen], constraints.end[chosen], len(place))
     by_tail = order_by(tail)
     chosen, tail, head = chosen[by_tail], tail[by_tail], head[by_tail]
     component = np.empty(nodes, np.int64)
@@ -287,9 +290,9 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     return len(cyclic), [chosen[edges[_short_cycle(tail[edges], head[edges])]] for edges in edge_sets]
 
 
-def _renumbered(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int]:
-    """The ends of edges as numbers of only those nodes that have any, and how many these are."""
-    used = np.zeros(2 * entries, np.bool_)  # a gatherer stands beside an entry, so there are no more
+def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int]:
+    """Renumbers the ends of edges over the nodes that have any edge. Also returns the number of those nodes."""
+    used = np.zeros(2 * entries, np.bool_)  # There is at most one gatherer per entry.
     used[start] = True
     used[end] = True
     number = np.cumsum(used) - 1

@@ -1,4 +1,4 @@
-"""Breaches of session guarantees in words: who read what, and why no order of the writes explains it."""
+"""Describes violations of session guarantees: who read what, and why no order of the writes explains it."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ from tracekit.consistency.sessions.order import Axiom, Constraints
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
-MOST_WRITES = 10
-"""Writes of a cycle that are shown; the sentence says how many there are."""
+MAX_WRITES = 10
+"""The most writes of a cycle that are shown. The sentence gives the total."""
 
 
 def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -> Violation:
-    """A read of the initial value, after an own write of the key or a read of another value; both are entries."""
+    """The violation for a read of the initial value after the session wrote the key or read another value.
+
+    read, shown: the entries of the read and of that earlier operation.
+    """
     of, source = history.sessions.operation, int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
     done = f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
@@ -27,20 +30,20 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
 
 
 def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: Int64) -> Violation:
-    """Writes each of which must come before the next, and the last before the first."""
+    """The violation for a cycle of writes, each of which must precede the next."""
     steps = _steps(history, constraints, edges)
     more = [f"{len(steps) - 4} more such steps"] if len(steps) > 4 else []
     text = f"{listed([step.why(history) for step in steps[:4]] + more)}: no single order of the writes fits that."
     guarantees = [axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})]
-    ties = [tie for step in steps[:MOST_WRITES] for tie in step.ties()]
+    ties = [tie for step in steps[:MAX_WRITES] for tie in step.ties()]
     return _violation(history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees})
 
 
 @immutable_value
-class Step:
-    """One write before another in every order of writes that the guarantee allows, and the reads that say so.
+class WritePair:
+    """Two writes that a guarantee puts in order, and the read that forces this.
 
-    before: for monotonic reads the earlier of the two.
+    before: for monotonic reads, the earlier of the two reads.
     """
 
     start: int
@@ -50,9 +53,9 @@ class Step:
     before: int
 
     def why(self, history: SessionHistory) -> str:
-        """Who saw or made the writes in this order: ``c1 read 1 and later 2 from x``."""
+        """Says who saw or made the writes in this order, as in ``c1 read 1 and later 2 from x``."""
         first, second = history.value(self.start), history.value(self.end)
-        before, place = history.place(self.start), history.place(self.end)
+        before, place = history.object_name(self.start), history.object_name(self.end)
         if self.axiom is Axiom.READ_YOUR_WRITES:
             return f"{history.who(self.read)} wrote {first} and then read {second} from {place}"
         if self.axiom is Axiom.MONOTONIC_READS:
@@ -62,7 +65,7 @@ class Step:
         return f"{did}{where} and then wrote {second} to {place}"
 
     def ties(self) -> list[Tie]:
-        """The reads that put the writes in order."""
+        """The witness edges that put the writes in order."""
         if self.axiom is Axiom.MONOTONIC_WRITES:
             return [(self.start, self.end, SAME_PROCESS)]
         if self.axiom is Axiom.WRITES_FOLLOW_READS:
@@ -73,8 +76,8 @@ class Step:
         return [*reads, (self.end, self.read, READS_FROM)]
 
 
-def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> list[Step]:
-    """The edges, those through gatherers joined, from a write to a write."""
+def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> list[WritePair]:
+    """Converts a cycle into steps from write to write, merging the edges through gatherers."""
     of, n = history.sessions.operation, len(history.sessions)
     around = [int(e) for e in edges]
     first = next(i for i, e in enumerate(around) if constraints.start[e] < n)
@@ -83,9 +86,9 @@ def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> l
         start = int(constraints.start[e]) if constraints.start[e] < n else start
         read, before = max(read, int(constraints.read[e])), max(before, int(constraints.before[e]))
         if constraints.end[e] < n:
-            places = (start, int(constraints.end[e]), read, before)
-            one, other, by, earlier = (int(of[place]) if place >= 0 else -1 for place in places)
-            steps.append(Step(one, other, Axiom(int(constraints.axiom[e])), by, earlier))
+            index = (start, int(constraints.end[e]), read, before)
+            one, other, by, earlier = (int(of[place]) if place >= 0 else -1 for place in index)
+            steps.append(WritePair(one, other, Axiom(int(constraints.axiom[e])), by, earlier))
             read = before = -1
     return steps
 

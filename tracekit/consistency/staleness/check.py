@@ -1,4 +1,4 @@
-"""Bounded staleness: how many versions and how long reads certainly lag behind."""
+"""Bounded staleness: how many versions, and how long, reads certainly lag behind."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.doubts import client_check
 from tracekit.consistency.history import BEFORE, GIVE_SKEW, READS_FROM, Tie
-from tracekit.consistency.session_history import Found, applies, result_of, session_history
+from tracekit.consistency.session_history import SessionFindings, applies, result_of, session_history
 from tracekit.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -22,8 +22,8 @@ VERSIONS, TIME = "staleness_versions", "staleness_ns"
 
 QUANTILES = (0.5, 0.9, 0.99, 0.999)
 
-DISTINCT = 50
-"""So many numbers of versions are counted one by one; what is further behind is counted together."""
+HISTOGRAM_SIZE = 50
+"""The histogram counts lags below this many versions separately, and all larger ones together."""
 
 
 def _declared(execution: Execution) -> bool:
@@ -35,102 +35,102 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     """Reads are at most so many versions, and so long, behind."""
     history, bounds = execution.derive(session_history), execution.trace.run.bounds
     real_time = execution.operations.real_time
-    found = execution.derive(staleness_of)
-    over = _over(found, bounds.get(VERSIONS), bounds.get(TIME))
-    if real_time.skew_ns is None and not (_declared(execution) and len(over) + len(found.early)):
+    staleness = execution.derive(staleness_of)
+    over = _over_bound(staleness, bounds.get(VERSIONS), bounds.get(TIME))
+    if real_time.skew_ns is None and not (_declared(execution) and len(over) + len(staleness.early)):
         why = f"{real_time.text}: reads and writes of different clients cannot be compared"
         tried = (GIVE_SKEW,) if real_time.refuted else ()
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),), tried=tried)
-    facts = _facts(found)
+    facts = _facts(staleness)
     rests_on = (real_time.text,)
     if not _declared(execution):
         method = "no bound on staleness is declared"
-        return CheckResult(applicable=False, facts=facts, remark=_remark(found), method=method, rests_on=rests_on)
+        return CheckResult(applicable=False, facts=facts, remark=_remark(staleness), method=method, rests_on=rests_on)
     broken: list[Callable[[], Violation]] = [
-        partial(_early, found, entry) for entry in found.early[: options.listed].tolist()
+        partial(_describe_early_read, staleness, entry) for entry in staleness.early[: options.listed].tolist()
     ]
-    broken += [partial(_stale, found, at, bounds) for at in over[: options.listed].tolist()]
-    total, reasons = len(found.early) + len(over), _doubts(found, bounds)
-    judged = Found(broken, total, reasons, facts=facts, remark=_remark(found), rests_on=rests_on)
+    broken += [partial(_describe_stale_read, staleness, at, bounds) for at in over[: options.listed].tolist()]
+    total, reasons = len(staleness.early) + len(over), _why_time_unknown(staleness, bounds)
+    judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
     return result_of(history, judged, "writes certainly between each read and what it returned")
 
 
-def _over(found: Staleness, versions: int | None, time_ns: int | None) -> Int64:
-    """Places among the stale reads of those over a bound, the worst first."""
-    over = np.zeros(len(found.stale), np.bool_)
+def _over_bound(staleness: Staleness, versions: int | None, time_ns: int | None) -> Int64:
+    """The positions in `Staleness.stale` of the reads that exceed a bound, worst first."""
+    over = np.zeros(len(staleness.stale), np.bool_)
     if versions is not None:
-        over |= found.versions[found.stale] > versions
+        over |= staleness.versions[staleness.stale] > versions
     if time_ns is not None:
-        over |= found.behind_ns > time_ns
+        over |= staleness.behind_ns > time_ns
     places = np.flatnonzero(over)
-    return places[order_by(-found.versions[found.stale[places]], -found.behind_ns[places], places)]
+    return places[order_by(-staleness.versions[staleness.stale[places]], -staleness.behind_ns[places], places)]
 
 
-def _doubts(found: Staleness, bounds: Any) -> tuple[Statement, ...]:
-    """Why nothing can be said of some reads' time."""
+def _why_time_unknown(staleness: Staleness, bounds: Any) -> tuple[Statement, ...]:
+    """The reasons why the time lag of some reads is unknown."""
     if TIME not in bounds:
         return ()
-    if found.clock is None:
+    if staleness.clock is None:
         return (Statement(Why.FIELD_MISSING, "a bound on time is declared, and no time was recorded"),)
-    unknown = int((found.behind_ns < 0).sum())
-    why = f"{unknown} stale reads have no {found.clock}, or what replaced them has none"
+    unknown = int((staleness.behind_ns < 0).sum())
+    why = f"{unknown} stale reads have no {staleness.clock}, or what replaced them has none"
     return (Statement(Why.FIELD_MISSING, why),) if unknown else ()
 
 
-def _facts(found: Staleness) -> dict[str, Any]:
-    versions, stale = found.versions, found.stale
-    counts = np.bincount(np.minimum(versions, DISTINCT)).tolist() if len(versions) else []
-    by_k = {str(k) if k < DISTINCT else f"{k} or more": count for k, count in enumerate(counts) if count}
+def _facts(staleness: Staleness) -> dict[str, Any]:
+    versions, stale = staleness.versions, staleness.stale
+    counts = np.bincount(np.minimum(versions, HISTOGRAM_SIZE)).tolist() if len(versions) else []
+    by_k = {str(k) if k < HISTOGRAM_SIZE else f"{k} or more": count for k, count in enumerate(counts) if count}
     facts: dict[str, Any] = {
         "reads": len(versions),
         "stale_reads": len(stale),
         "versions_behind": by_k,
         "most_versions_behind": int(versions.max(initial=0)),
-        "k": dict(zip(("at_least", "at_most"), found.k, strict=True)),
+        "k": dict(zip(("at_least", "at_most"), staleness.k, strict=True)),
     }
     if len(versions):
         facts["versions_quantiles"] = _quantiles(versions)
-    times = found.behind_ns
-    if found.clock is not None and len(versions) and not (times < 0).any():
+    times = staleness.behind_ns
+    if staleness.clock is not None and len(versions) and not (times < 0).any():
         everybody = np.zeros(len(versions), np.int64)
         everybody[stale] = times
-        facts |= {"time_behind_ns_quantiles": _quantiles(everybody), "clock": found.clock}
+        facts |= {"time_behind_ns_quantiles": _quantiles(everybody), "clock": staleness.clock}
     if (times >= 0).any():
         facts["most_time_behind_ns"] = int(times.max())
-    if len(found.early):
-        facts["reads_before_their_write"] = len(found.early)
+    if len(staleness.early):
+        facts["reads_before_their_write"] = len(staleness.early)
     return facts
 
 
 def _quantiles(values: Int64) -> dict[str, int]:
-    """Values that so large a share of all does not exceed."""
+    """For each quantile, the value that this share of all values does not exceed."""
     ordered = np.sort(values)
     return {f"{q:g}": int(ordered[min(len(ordered) - 1, int(np.ceil(q * len(ordered))) - 1)]) for q in QUANTILES}
 
 
-def _remark(found: Staleness) -> str:
-    """``2 stale reads, worst 340 ms behind``."""
-    count = len(found.stale)
+def _remark(staleness: Staleness) -> str:
+    """A summary such as ``2 stale reads, worst 340 ms behind``."""
+    count = len(staleness.stale)
     if not count:
-        return "no stale reads" if len(found.reads) else ""
+        return "no stale reads" if len(staleness.reads) else ""
     words = f"{count:,} stale read{'s' if count > 1 else ''}, worst "
-    most = int(found.versions.max())
+    most = int(staleness.versions.max())
     versions = f"{most:,} version{'s' if most > 1 else ''} behind"
-    worst = int(found.behind_ns.max())
+    worst = int(staleness.behind_ns.max())
     return words + (f"{duration(worst)} behind, {versions}" if worst >= 0 else versions)
 
 
-def _early(found: Staleness, entry: int) -> Violation:
-    """A read that ended before its write began: it is ahead, and no order explains it."""
-    return found.history.unwritten(found.history.sessions.operation[entry])
+def _describe_early_read(staleness: Staleness, entry: int) -> Violation:
+    """The violation for a read that ended before its write began."""
+    return staleness.history.unwritten(staleness.history.sessions.operation[entry])
 
 
-def _stale(found: Staleness, at: int, bounds: Any) -> Violation:
-    """A read over a declared bound."""
-    history, of, place = found.history, found.history.sessions.operation, int(found.stale[at])
-    entry, replaced_by = int(found.reads[place]), int(found.replaced_by[place])
+def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violation:
+    """The violation for a read that exceeds a declared bound."""
+    history, of, place = staleness.history, staleness.history.sessions.operation, int(staleness.stale[at])
+    entry, replaced_by = int(staleness.reads[place]), int(staleness.replaced_by[place])
     read, newer, source = of[entry], of[replaced_by], int(history.sessions.source[entry])
-    versions, behind = int(found.versions[place]), int(found.behind_ns[at])
+    versions, behind = int(staleness.versions[place]), int(staleness.behind_ns[at])
     declared = [count(bounds[VERSIONS], "version")] if VERSIONS in bounds else []
     declared += [duration(bounds[TIME])] if TIME in bounds else []
     since = f" at least {duration(behind)} before" if behind >= 0 else ""
@@ -138,10 +138,10 @@ def _stale(found: Staleness, at: int, bounds: Any) -> Violation:
         f"{history.did(read)}, which was {count(versions, 'version')} old: {history.who(newer)} had written "
         f"{history.value(newer)}{since}. Declared: at most {' and '.join(declared)}."
     )
-    proof = of[found.done_by[replaced_by]]  # the write itself, or a read that saw it
+    proof = of[staleness.done_by[replaced_by]]  # This is the write itself, or a read that saw it.
     ties: list[Tie] = [(proof, read, BEFORE)] + ([(newer, proof, READS_FROM)] if proof != newer else [])
     if source >= 0:
-        first = of[found.done_by[source]]
+        first = of[staleness.done_by[source]]
         ties += [(first, newer, BEFORE), (of[source], read, READS_FROM)]
         ties += [(of[source], first, READS_FROM)] if first != of[source] else []
     facts = {"versions_behind": versions, "time_behind_ns": behind if behind >= 0 else None}

@@ -1,4 +1,4 @@
-"""How stale each read certainly was: by versions and by time, from the real time of the operations."""
+"""Measures how stale each read certainly was, in versions and in time."""
 
 from __future__ import annotations
 
@@ -19,28 +19,27 @@ from tracekit.kernels.engine import kernels
 
 CLOCKS = ("true_time_ns", "time_ns")
 
-MOST_STEPS = 50
-"""Steps an operation that the question whether a history is 2-atomic may take."""
+MAX_STEPS = 50
+"""The steps per operation that the test for 2-atomicity may take."""
 
 
 @immutable
 class Staleness:
-    """For every read whose write is known, what had certainly replaced it when the read began.
+    """For every read whose write is known, the writes that had certainly replaced its value when it began.
 
-    A write is done as soon as it, or a read of its value, has ended. A read is behind by the writes of its key that
-    began after the write that it read was done, and were done before the read began.
+    A write is *done* as soon as it has ended or a read of its value has. A read is behind by those writes of its key
+    that began after its own write was done, and that were done before the read began.
 
     Attributes
     ----------
-    reads: entries of the `Sessions`, shape (m,); those that ended before their write began are left out.
-    versions: shape (m,): how many writes each is certainly behind.
-    replaced_by: shape (m,): the entry of the write that was done first of those; -1 where there is none.
-    done_by: shape (n,): for each entry that is a write, the entry whose end shows that it was done; -1: none does.
-    start, end, done: shape (n,): moments of the entries; done is `NEVER` for reads and where nothing shows it.
-    early: entries of reads that ended before their write began: no order explains them.
-    clock: column of the time by which `behind_ns` is measured; None where none was recorded.
-    skew_ns: how far clocks may differ; one moment is before another only if more than that lies between.
-        None: without a bound. Then each read is compared with its own client's writes only.
+    reads: shape (m,): entries of the `Sessions`, without the `early` ones.
+    versions: shape (m,): how many writes each read is certainly behind.
+    replaced_by: shape (m,): the entry of the first of those writes to be done, or -1.
+    done_by: shape (n,): for each write, the entry whose end shows that it was done, or -1.
+    start, end, done: shape (n,): the times of the entries. `done` is `NEVER` for reads and if nothing shows it.
+    early: the reads that ended before their write began, which no order explains.
+    clock: the column by which `behind_ns` is measured; None if no time was recorded.
+    skew_ns: how far clocks may differ. If it is None, each read is compared with its own client's writes only.
     """
 
     history: SessionHistory
@@ -57,12 +56,12 @@ class Staleness:
 
     @cached_property
     def stale(self) -> Int64:
-        """Places among `reads` of those that are behind."""
+        """The positions in `reads` of the reads that are behind."""
         return np.flatnonzero(self.versions > 0)
 
     @cached_property
     def behind_ns(self) -> Int64:
-        """Shape (stale reads,): for how long, at least, the value had been replaced when the read began; -1 unknown."""
+        """Shape (stale reads,): the least time for which the value had been replaced when the read began, or -1."""
         column = None if self.clock is None else self.history.execution.trace.get(self.clock)
         if column is None:
             return np.full(len(self.stale), -1)
@@ -73,35 +72,36 @@ class Staleness:
         return np.where(known, np.maximum(column.values[begun] - column.values[done], 0), -1)
 
     def begun(self, entries: Int64) -> Int64:
-        """Rows of the invocations of entries; -1 where there is none."""
+        """The rows of the entries' invocations, or -1."""
         return self.history.operations.invoke[self.history.sessions.operation[entries]]
 
     def ended(self, entries: Int64) -> Int64:
-        """Rows of the completions of entries; -1 where there is none."""
+        """The rows of the entries' completions, or -1."""
         return self.history.operations.completion[self.history.sessions.operation[entries]]
 
     @cached_property
     def operations_behind(self) -> Int64:
-        """Shape (stale reads,): operations the reader began since the value was replaced, the read included."""
+        """Shape (stale reads,): how many operations the reader began since the value was replaced, with the read."""
         sessions = self.history.sessions
         base = np.minimum(self.start, NEVER - 1)
         order = order_by(sessions.session, base)
         wanted_session = sessions.session[self.reads[self.stale]]
-        moment = self.done[self.replaced_by[self.stale]]
-        low = _after(sessions.session[order], base[order], wanted_session, moment)
+        time = self.done[self.replaced_by[self.stale]]
+        low = _after(sessions.session[order], base[order], wanted_session, time)
         place = np.empty(len(order), np.int64)
         place[order] = np.arange(len(order))
         return place[self.reads[self.stale]] - low + 1
 
     @cached_property
     def most_versions(self) -> int | None:
-        """A bound k such that some order of the operations explains every read by one of the last k writes.
+        """A k such that some order of the operations gives every read one of the last k writes.
 
-        The order: each write when it was first seen to be done, each read as soon as it had begun and its write was
-        there. None where some reads cannot be placed. O(n log n).
+        That order puts each write where it was first seen to be done, and each read as soon as it has begun and its
+        write is there. None if some reads cannot be placed. O(n log n).
         """
         sessions = self.history.sessions
-        elsewhere = ~sessions.write & (sessions.source < INITIAL)  # reads whose write is not known, or does not exist
+        # The write of these reads is unknown or does not exist.
+        elsewhere = ~sessions.write & (sessions.source < INITIAL)
         if len(self.early) or not len(self.reads) or self.skew_ns != 0 or elsewhere.any():
             return None
         writes = np.flatnonzero(sessions.write)
@@ -117,21 +117,21 @@ class Staleness:
 
     @cached_property
     def k(self) -> tuple[int, int | None]:
-        """Bounds of the least k for which the reads measured here are k-atomic; equal where it is at most 2.
+        """Lower and upper bounds on the least k for which the reads are k-atomic. They are equal if k is at most 2.
 
-        Between them lie the most versions that a read is certainly behind, one greedy order, and the exact answers for
-        k of 1 and 2; for larger k no polynomial algorithm is known.
+        The lower bound is the largest certain lag and the upper one comes from a greedy order. Exact tests for k = 1
+        and k = 2 tighten them. No polynomial algorithm is known for larger k.
         """
         least, most = 1 + int(self.versions.max(initial=0)), self.most_versions
         while most is not None and least < most and least <= 2:
-            found = self._is_atomic(least)
-            if found == atomicity.UNDECIDED:
+            outcome = self._is_atomic(least)
+            if outcome == atomicity.UNDECIDED:
                 break
-            least, most = (least, least) if found == atomicity.ATOMIC else (least + 1, most)
+            least, most = (least, least) if outcome == atomicity.ATOMIC else (least + 1, most)
         return least, most
 
     def _is_atomic(self, k: int) -> int:
-        """Whether the reads are k-atomic, key by key. The initial value counts as a write before everything."""
+        """Whether the reads of every key are k-atomic. The initial value counts as a write before all others."""
         sessions = self.history.sessions
         keys, writes = len(sessions.names), np.flatnonzero(sessions.write)
         key = np.concatenate([np.arange(keys), sessions.key[writes]])
@@ -148,16 +148,16 @@ class Staleness:
         source = np.where(written >= 0, entry[written], place[read_key[by_start]])
         of_first = _begins(source, len(order))
         module = kernels("atomicity", work=8 * (len(order) + len(source)))
-        found: int = module.is_atomic(
+        outcome: int = module.is_atomic(
             k, _begins(key, keys), _begins(read_key, keys), start[order], done[order],
             order_by(-key[order], done[order])[::-1], begun[by_start], source, of_first,
-            order_by(source), MOST_STEPS * (len(order) + len(source)),
+            order_by(source), MAX_STEPS * (len(order) + len(source)),
         )  # fmt: skip
-        return found
+        return outcome
 
 
 def staleness_of(execution: Execution) -> Staleness:
-    """How stale the reads were; ask through `execution.derive`. O(n log n)."""
+    """Measures the staleness of all reads. Use it through `execution.derive`. O(n log n)."""
     history = execution.derive(session_history)
     sessions, operations = history.sessions, history.operations
     start, end = operations.start[sessions.operation], operations.end[sessions.operation]
@@ -175,7 +175,7 @@ def staleness_of(execution: Execution) -> Staleness:
 
 
 def _clock(execution: Execution) -> str | None:
-    """The column by which time is told: that of real time, else one that the same recorder wrote beside the index."""
+    """The column for measuring time: the one that orders the history, or a clock recorded along with the index."""
     own = execution.operations.real_time.column
     if own in CLOCKS:
         return own
@@ -197,7 +197,7 @@ def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, 
 def _behind(
     history: SessionHistory, group: NDArray[np.int32], reads: Int64, start: Int64, done: Int64, skew: int
 ) -> tuple[Int64, Int64]:
-    """Versions that each read is behind, and the write that was done first of those; -1 where there is none.
+    """How many versions each read is behind, and the first of those writes to be done, or -1.
 
     group: shape (n,). A read is compared with the writes of its group.
     """
@@ -208,7 +208,7 @@ def _behind(
         return versions, replaced_by
     order = writes[order_by(group[writes], start[writes])]
     key, source = group[order], sessions.source[reads].astype(np.int64)
-    # Moments are compared with a margin of the skew; NEVER stays out of reach.
+    # Times are compared with the skew as a margin, and NEVER stays later than all of them.
     read_done = np.where(source >= 0, done[source], -(2**63))
     first = _after(key, start[order], group[reads], _later(read_done, skew))
     last = _begins(key, int(group.max()) + 1)[group[reads] + 1]
@@ -230,39 +230,37 @@ def _behind(
     return versions, replaced_by
 
 
-def _later(moment: Int64, skew: int) -> Int64:
-    return (
-        np.where(moment > NEVER - skew, NEVER, np.where(moment == -(2**63), moment, moment + skew)) if skew else moment
-    )
+def _later(time: Int64, skew: int) -> Int64:
+    return np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew)) if skew else time
 
 
 def _after(
-    group: NDArray[np.int32], moment: Int64, wanted: NDArray[np.int32], when: Int64, strictly: bool = True
+    group: NDArray[np.int32], time: Int64, wanted: NDArray[np.int32], when: Int64, strictly: bool = True
 ) -> Int64:
-    """For sorted (group, moment), the first place in the wanted group whose moment is after `when`; else its end.
+    """In a list sorted by group and time, the first position of the wanted group after `when`, or the group's end.
 
-    strictly: false counts those at the same moment as after it.
+    strictly: if false, a time equal to `when` also counts as after it.
     """
     begins = _begins(group, int(wanted.max(initial=-1)) + 1)
     out = np.empty(len(wanted), np.int64)
     run = kernels("staleness", work=len(wanted) * len(group).bit_length())
-    run.first_after(begins, moment, wanted, when, strictly, out)
+    run.first_after(begins, time, wanted, when, strictly, out)
     return out
 
 
 def _begins(group: NDArray[np.signedinteger[Any]], groups: int) -> Int64:
-    """Where each of so many groups begins in a sorted list, and behind them where the last ends."""
+    """Where each group begins in a sorted list, followed by the end of the last group."""
     begins = np.zeros(max(groups, int(group[-1]) + 1 if len(group) else 0) + 1, np.int64)
     np.cumsum(np.bincount(group, minlength=len(begins) - 1), out=begins[1:])
     return begins
 
 
 def _first_done(key: NDArray[np.int32], done: Int64) -> Int64:
-    """For every place the place, from there to the end of its key, of the write that is done first. O(n log n)."""
+    """For each position, the write that is done first among those from there to the end of its key. O(n log n)."""
     n = len(done)
     rank = np.empty(n, np.int64)
     rank[order_by(done)] = np.arange(n)
-    # Within a key the least rank from the end on; keys later in the list are kept apart by a larger offset.
+    # Take suffix minima of the ranks. An offset that grows with the key keeps the keys apart.
     shifted = rank + key.astype(np.int64) * n
     least = np.minimum.accumulate(shifted[::-1])[::-1] - key.astype(np.int64) * n
     by_rank = np.empty(n, np.int64)

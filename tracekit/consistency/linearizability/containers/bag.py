@@ -1,4 +1,4 @@
-"""Bags into which no element goes twice: each element is judged alone, but for answers that the bag was empty."""
+"""Bags with distinct elements. Each element is judged alone; only responses that the bag was empty connect them."""
 
 from __future__ import annotations
 
@@ -6,28 +6,31 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.consistency.cells import Cells
 from tracekit.consistency.findings import Broken, Findings
-from tracekit.consistency.linearizability.containers.elements import Elements, never_empty
+from tracekit.consistency.linearizability.containers.elements import Elements, check_empty_responses
+from tracekit.consistency.subhistories import Subhistories
 
 
-def with_receipts(cells: Cells) -> Cells:
-    """What was received goes out when it is acknowledged, and may be received again until then."""
-    calls = cells.calls
+def with_receipts(subhistories: Subhistories) -> Subhistories:
+    """Treats an acknowledgement as the removal of its element, which may be received again until then."""
+    calls = subhistories.calls
     if "ack" not in calls.functions:
-        return cells
+        return subhistories
     acks = calls.function == calls.functions.index("ack")
     functions = tuple("dequeue" if f == "ack" else f for f in calls.functions)
     answered = np.where(acks, calls.given, calls.answered)
-    return replace(cells, actions=replace(cells.actions, calls=replace(calls, functions=functions, answered=answered)))
+    return replace(
+        subhistories,
+        actions=replace(subhistories.actions, calls=replace(calls, functions=functions, answered=answered)),
+    )
 
 
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key. O(n log n)."""
-    calls, leave, broken = elements.cells.calls, elements.leave.copy(), dict[int, Broken]()
-    if "receive" in calls.functions:  # what somebody has received, others do not find
+    calls, leave, broken = elements.subhistories.calls, elements.leave.copy(), dict[int, Broken]()
+    if "receive" in calls.functions:  # Once an element has been received, other clients need not find it.
         received = np.flatnonzero((calls.function == calls.functions.index("receive")) & (elements.seen >= 0))
         of = elements.seen[received]
         np.minimum.at(leave[:, 0], of, np.maximum(elements.line.start[received], elements.enter[of, 0]))
-    never_empty(replace(elements, leave=leave), broken)
+    check_empty_responses(replace(elements, leave=leave), broken)
     return Findings(broken)

@@ -1,4 +1,4 @@
-"""Queues into which no element goes twice: first in, first out."""
+"""FIFO queues with distinct elements."""
 
 from __future__ import annotations
 
@@ -9,20 +9,27 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
-from tracekit.consistency.linearizability.containers.elements import Elements, by_key, found, never_empty
+from tracekit.consistency.linearizability.containers.elements import (
+    Elements,
+    by_key,
+    check_empty_responses,
+    findings_of,
+)
 from tracekit.kernels.engine import kernels
 
 
 def decide(elements: Elements, scale: int = 1) -> Findings:
     """Judges every key. O(n log n).
 
-    An element goes before another if it was in before the other began to go in, or if it was seen at the head before
-    the other was seen there for the last time. Where these two orders together have no cycle, elements can go in and
-    out in a common order; where they have one, they have one of at most three elements (two, if nobody peeks:
-    Henzinger, Sezgin & Vafeiadis, CONCUR 2013). What finds the queue empty has a place exactly if at some moment of it
-    no element is certainly there: all that may be out by then comes before all that need not be in.
+    An element precedes another if it was enqueued before the other's enqueue began, or if it was seen at the head
+    before the other was last seen there. If these two orders together are acyclic, the elements can enter and leave in
+    one common order. Otherwise there is a cycle of at most three elements, or two without peeks (Henzinger, Sezgin &
+    Vafeiadis, CONCUR 2013).
+
+    An operation can find the queue empty exactly if no element is certainly present at some point of its interval. The
+    elements that may have left by then are ordered before those that need not have entered.
     """
-    m, keys = len(elements), len(elements.cells)
+    m, keys = len(elements), len(elements.subhistories)
     bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
     sorted_by = np.stack([order_by(bound) for bound in bounds])
     order, stuck = np.zeros(m, np.int64), np.full((keys, 3), -1, np.int64)
@@ -32,12 +39,12 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         key: _out_of_order(elements, key, [v for v in stuck[key].tolist() if v >= 0])
         for key in np.flatnonzero(stuck[:, 0] >= 0).tolist()
     }
-    moment = never_empty(elements, broken)
-    return found(elements, broken, lambda: _linearizations(elements, order[:placed], moment))
+    empty_at = check_empty_responses(elements, broken)
+    return findings_of(elements, broken, lambda: _linearizations(elements, order[:placed], empty_at))
 
 
 def _ties(elements: Elements, v: int, w: int) -> tuple[int, int] | None:
-    """Why v goes before w: an operation that ended before another began, of those that put in or that see."""
+    """Why v precedes w: two enqueues, or two operations at the head, of which one ended before the other began."""
     if elements.enter[v, 1] < elements.enter[w, 0]:
         return elements.entered_by(v), int(elements.insert[w])
     if elements.first_seen[v] < elements.leave[w, 0]:
@@ -46,16 +53,16 @@ def _ties(elements: Elements, v: int, w: int) -> tuple[int, int] | None:
 
 
 def _out_of_order(elements: Elements, key: int, among: list[int]) -> Broken:
-    """A cycle of two, else of three elements."""
+    """The violation for a cycle of two elements, or else of three."""
     for size in (2, 3):
         for cycle in permutations(among, size):
             ties = [_ties(elements, v, w) for v, w in zip(cycle, (*cycle[1:], cycle[0]), strict=True)]
             if None not in ties:
-                return _told(elements, key, cycle, [tie for tie in ties if tie is not None])
+                return _describe_cycle(elements, key, cycle, [tie for tie in ties if tie is not None])
     raise AssertionError("elements in each other's way have a cycle")
 
 
-def _told(elements: Elements, key: int, cycle: tuple[int, ...], ties: list[tuple[int, int]]) -> Broken:
+def _describe_cycle(elements: Elements, key: int, cycle: tuple[int, ...], ties: list[tuple[int, int]]) -> Broken:
     line = elements.line
     core = {e for tie in ties for e in tie if e >= 0}
     for v in cycle:
@@ -70,16 +77,16 @@ def _told(elements: Elements, key: int, cycle: tuple[int, ...], ties: list[tuple
                 f"{one} was at the head before {other}" if after >= 0 else f"{one} came out and {other} never did"
             )
         assert after < 0 or line.end[before] < line.start[after]
-    text = f"First in, first out is broken in {elements.cells.name(key)}: {', but '.join(sentences)}."
+    text = f"First in, first out is broken in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
     shown = [(before, after, BEFORE) for before, after in ties if after >= 0]
     facts = {"elements": names}
-    return broken_by(elements.cells, "out-of-order", text, core, ties=shown, facts=facts)
+    return broken_by(elements.subhistories, "out-of-order", text, core, ties=shown, facts=facts)
 
 
-def _linearizations(elements: Elements, order: Int64, moment: Int64) -> dict[int, Int64]:
-    """Of each key: everything as early as it can be, in the order found, empty at the moments chosen for that."""
-    line, cells = elements.line, elements.cells
-    cuts = unique(moment)
+def _linearizations(elements: Elements, order: Int64, empty_at: Int64) -> dict[int, Int64]:
+    """A linearization of each key, with everything as early as the order and the chosen empty points allow."""
+    line, subhistories = elements.line, elements.subhistories
+    cuts = unique(empty_at)
     block = np.searchsorted(cuts, elements.leave[:, 0])
     order = order[order_by(block[order])]
     place = np.empty(len(order), np.int64)
@@ -88,15 +95,15 @@ def _linearizations(elements: Elements, order: Int64, moment: Int64) -> dict[int
     entering = np.maximum.accumulate(np.maximum(elements.enter[order, 0], after_cut))
     leaving = np.maximum.accumulate(np.maximum(entering, elements.leave[order, 0]))
     heading = np.maximum(entering, np.r_[0, leaving[:-1]])
-    at = np.full(len(cells.key), -1, np.int64)
-    rank = np.zeros(len(cells.key), np.int64)
+    at = np.full(len(subhistories.key), -1, np.int64)
+    rank = np.zeros(len(subhistories.key), np.int64)
     seen = np.flatnonzero(elements.seen >= 0)
     nth = place[elements.seen[seen]]
     at[seen], rank[seen] = np.maximum(line.start[seen], heading[nth]), 4 * nth + 1
     at[elements.insert], rank[elements.insert] = entering[place], 4 * place
     out = np.flatnonzero(elements.remove >= 0)
     at[elements.remove[out]], rank[elements.remove[out]] = leaving[place[out]], 4 * place[out] + 2
-    at[elements.empties] = moment
-    gone = np.searchsorted(block[order], np.searchsorted(cuts, moment), side="right")
+    at[elements.empties] = empty_at
+    gone = np.searchsorted(block[order], np.searchsorted(cuts, empty_at), side="right")
     rank[elements.empties] = 4 * gone - 1
-    return by_key(cells, at, rank)
+    return by_key(subhistories, at, rank)

@@ -1,4 +1,4 @@
-"""Stacks onto which no element goes twice: last in, first out."""
+"""Stacks with distinct elements."""
 
 from __future__ import annotations
 
@@ -10,16 +10,22 @@ from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.words import listed
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
-from tracekit.consistency.linearizability.containers.elements import Elements, by_key, chain, found, never_empty
+from tracekit.consistency.linearizability.containers.elements import (
+    Elements,
+    by_key,
+    check_empty_responses,
+    find_cover,
+    findings_of,
+)
 from tracekit.kernels import containers as layout
 from tracekit.kernels.engine import kernels
 
 
 def decide(elements: Elements, scale: int = 1) -> Findings:
-    """Judges every key in which nobody peeks at an element. O(n log n).
+    """Judges every key on which no peek sees an element. O(n log n).
 
-    Takes away one element at a time that can lie under all others, see the kernel `stack_order`. Where there is none,
-    few elements already have none: some of which at each moment one is certainly on the stack.
+    It repeatedly removes an element that can lie below all others (see the kernel `stack_order`). If there is none, a
+    few elements that keep the stack occupied throughout are enough to show it.
     """
     m = len(elements)
     order = order_by(elements.enter[:, 1])
@@ -41,15 +47,15 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     run = kernels("containers", work=40 * m * scale)
     count = run.stack_order(rows, first, trees, cover, parts, place, stuck)
     broken: dict[int, Broken] = {}
-    ended = elements.cells.history.operations.end
+    ended = elements.subhistories.history.operations.end
     for left, right in stuck[:count].tolist():
         members = order[np.arange(first[left], first[right])[place[first[left] : first[right], 2] < 0]]
         key, wrong = int(elements.key[members[0]]), _no_bottom(elements, members, int(points[left]), int(points[right]))
         if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
             broken[key] = wrong
-    moment = never_empty(elements, broken)
+    empty_at = check_empty_responses(elements, broken)
     back = np.argsort(order)
-    return found(elements, broken, lambda: _linearizations(elements, points, place[back], moment))
+    return findings_of(elements, broken, lambda: _linearizations(elements, points, place[back], empty_at))
 
 
 def _power(size: int) -> int:
@@ -57,9 +63,9 @@ def _power(size: int) -> int:
 
 
 def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Broken:
-    """Why none of the elements that fill a part of the line can lie under all others."""
+    """The violation for elements that keep the stack occupied although none of them can be at the bottom."""
     key = int(elements.key[members[0]])
-    covering = chain(elements, members, left, right)
+    covering = find_cover(elements, members, left, right)
     first, last = covering[0], covering[-1]
     ties = []
     for one, other in itertools.pairwise(covering):
@@ -79,26 +85,26 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     names = [elements.name(v) for v in covering]
     several = names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"]
     text = (
-        f"Last in, first out is broken in {elements.cells.name(key)}: {listed(several)} were in it together, but none "
-        f"can have lain under the others: {'; '.join(reasons[:4])}."
+        f"Last in, first out is broken in {elements.subhistories.name(key)}: {listed(several)} were in it "
+        f"together, but none can have lain under the others: {'; '.join(reasons[:4])}."
     )
-    return broken_by(elements.cells, "out-of-order", text, core, ties=ties, facts={"elements": names[:100]})
+    return broken_by(elements.subhistories, "out-of-order", text, core, ties=ties, facts={"elements": names[:100]})
 
 
-def _linearizations(elements: Elements, points: Int64, place: Int64, moment: Int64) -> dict[int, Int64]:
-    """Of each key: every element is pushed at its first cut and popped at its last.
+def _linearizations(elements: Elements, points: Int64, place: Int64, empty_at: Int64) -> dict[int, Int64]:
+    """A linearization of each key, with every element pushed at its first cut and popped at its last.
 
-    At one cut all pops come first, inner elements before outer ones; then what is there for that moment only; pushes
-    last, outer elements first.
+    At one cut, pops come first, inner elements before outer ones. Then come the elements that are pushed and popped at
+    once, and finally the pushes, outer elements first.
     """
-    m, n = len(elements), len(elements.cells.key)
+    m, n = len(elements), len(elements.subhistories.key)
     at, rank = np.full(n, -1, np.int64), np.zeros(n, np.int64)
-    alone, nth = place[:, 3] == 1, place[:, 2]
+    instant, nth = place[:, 3] == 1, place[:, 2]
     at[elements.insert] = points[place[:, 0]]
-    rank[elements.insert] = np.where(alone, 2 * nth, 2 * (m + 1) + nth)
+    rank[elements.insert] = np.where(instant, 2 * nth, 2 * (m + 1) + nth)
     out = np.flatnonzero(elements.remove >= 0)
     at[elements.remove[out]] = points[place[out, 1]]
-    rank[elements.remove[out]] = np.where(alone, 2 * nth + 1, -1 - nth)[out]
-    at[elements.empties] = moment
+    rank[elements.remove[out]] = np.where(instant, 2 * nth + 1, -1 - nth)[out]
+    at[elements.empties] = empty_at
     rank[elements.empties] = 2 * (m + 1) - 1
-    return by_key(elements.cells, at, rank)
+    return by_key(elements.subhistories, at, rank)

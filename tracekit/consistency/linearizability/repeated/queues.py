@@ -1,25 +1,23 @@
-"""A queue with values enqueued twice: a sweep that fixes the order of members only where a dequeue shows it.
+"""A sweep for queues with repeated values that fixes the order of members only when a dequeue reveals it.
 
-A search over states of the queue has to choose an order for every two enqueues that overlap, long before anybody sees
-it. Here nothing is chosen. The order of enqueues has only to extend real time, so at any moment the next to leave may
-be any member before which no other member must stand: none of those that are left had ended before it began. A
-configuration is the set of members that are left, and which of the open operations have happened. Members are numbered
-by the end of their enqueue.
+A search over queue states must choose an order for every two overlapping enqueues, long before anyone observes it. This
+sweep chooses nothing. The order of enqueues only has to extend real time, so any member may leave next unless another
+member's enqueue ended before its own began. A configuration is the set of remaining members, together with the open
+operations that have taken effect. Members are numbered by the end of their enqueue.
 
-* A member is there from the invocation of its enqueue on. It is certainly there from its completion on; until then, an
-  operation that finds the queue empty may come before it.
-* Of equal members that may leave, the one that ended first does: it stands in the way of more of the others, and
-  whatever is possible with it left is possible with the other one left.
-* A dequeue takes effect when its completion forces it. Others go before it only where they take what must leave before
-  its own member. Of those that answer the same, the first to complete is used, and one that was never answered (it may
-  have taken anything) only where no other can be.
-* A peek is answered by the member that leaves next: when that one leaves while the peek is open; else, at the peek's
-  completion, the member is chosen, and stands at the head from then on. It may never leave, so there any open dequeues
-  may go before it.
-* An operation that found the queue empty is answered as soon as no member is certainly there. Before completions it is
-  tried to make the queue so, by taking all that are.
+* A member may be present from the invocation of its enqueue, and is certainly present from its completion. Until
+  then, an operation may still find the queue empty.
+* Among equal members that may leave, the one whose enqueue ended first does. It blocks more of the others, so
+  whatever is possible with it remaining is also possible with the other one remaining.
+* A dequeue takes effect when its completion forces it. Other dequeues go first only to take members that must leave
+  earlier. Among those with the same result, the first to complete is used. One that never completes may have taken
+  anything, and is used only as a last resort.
+* A peek is satisfied by a member that leaves while the peek is open. Otherwise a member is chosen at the peek's
+  completion and stays at the head from then on. It may never leave, so any open dequeues may go before it.
+* An operation that found the queue empty is satisfied as soon as no member is certainly present. Before each
+  completion, the sweep also tries to reach that state by dequeuing all members that are.
 
-Python, not a kernel: sets of members are integers of any length.
+This is Python rather than a kernel, because sets of members are integers of arbitrary length.
 """
 
 from __future__ import annotations
@@ -27,27 +25,27 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
 
-from tracekit.consistency.cells import Cells
-from tracekit.consistency.linearizability.repeated.judge import MORE, Sweep
+from tracekit.consistency.linearizability.repeated.beam import GROWTH, Sweep
+from tracekit.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, UNANSWERED
 
 Configuration = tuple[int, int, frozenset[int]]
-"""Members left (bits by number), the member chosen as head or -1, the open operations that have happened."""
+"""The remaining members as bits, the member chosen as head or -1, and the open operations that took effect."""
 
 Configurations = dict[Configuration, None]
 
-SEEN = 6
-"""Steps that a look at a configuration stands for, by open operation."""
+STEPS_PER_VISIT = 6
+"""The budget steps charged for examining a configuration, per open operation."""
 
 
 class Queue(Sweep):
-    """Judges one queue. Exponential only in dequeues that are open at once."""
+    """Judges one queue. It is exponential only in the number of dequeues that are open at once."""
 
     beginning: Mapping[Configuration, None] = {(0, -1, frozenset()): None}
 
-    def __init__(self, cells: Cells, key: int, budget: Budget) -> None:
-        super().__init__(cells, key, budget)
+    def __init__(self, subhistories: Subhistories, key: int, budget: Budget) -> None:
+        super().__init__(subhistories, key, budget)
         self.enqueue = sorted((e for e in self.entries if self.function[e] == "enqueue"), key=lambda e: self.end[e])
         self.member = {e: number for number, e in enumerate(self.enqueue)}
         self.value = [self.given[e] for e in self.enqueue]
@@ -58,72 +56,70 @@ class Queue(Sweep):
         self.settled = 0
         """Bits of the members whose enqueue has completed."""
         self.takers: list[int] = []
-        """The open operations that take or look, by completion."""
+        """The open dequeues and peeks, sorted by completion."""
 
-    def strange(self, configuration: Configuration) -> int:
-        """See `Sweep`: the fewer open operations have happened, the more can still."""
+    def unlikelihood(self, configuration: Configuration) -> int:
+        """The fewer open operations have taken effect, the more options remain."""
         return len(configuration[2])
 
-    def invoked(self, configuration: Configuration, entry: int) -> Configuration:
+    def on_invoke(self, configuration: Configuration, entry: int) -> Configuration:
         """See `Sweep`."""
         members, head, done = configuration
         if entry in self.member:
             return members | 1 << self.member[entry], head, done
-        self._stand((self.start[entry], 0, entry))
-        return self._noticed(configuration)
+        self._move_to((self.start[entry], 0, entry))
+        return self._satisfy_empty(configuration)
 
-    def completed(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
+    def on_complete(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
         """See `Sweep`."""
-        self._stand((self.end[entry], 1, entry))
+        self._move_to((self.end[entry], 1, entry))
         if entry in self.member:
             yield configuration
             if configuration[0] >> self.member[entry] & 1:
-                yield from self._emptied(configuration)
+                yield from self._drain(configuration)
             return
-        for ready in (configuration, *self._emptied(configuration)):
-            after = (
-                [ready] if entry in ready[2] else [] if self.answer[entry] == ABSENT else self._answered(ready, entry)
-            )
+        for ready in (configuration, *self._drain(configuration)):
+            after = [ready] if entry in ready[2] else [] if self.answer[entry] == ABSENT else self._apply(ready, entry)
             for members, head, done in after:
                 yield members, head, done - {entry}
             if ready is configuration and entry in configuration[2]:
                 return
 
-    def _stand(self, event: tuple[int, int, int]) -> None:
-        """Where an event stands among the enqueues, which are numbered by completion."""
+    def _move_to(self, event: tuple[int, int, int]) -> None:
+        """Updates `settled` and `takers` for an event."""
         self.settled = (1 << bisect_left(self.ends, event)) - 1
         self.takers = [e for e in self.open if e not in self.member]
 
-    def _answered(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """The configurations in which the operation has happened, and others only so far as it needs them."""
+    def _apply(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
+        """The configurations in which an operation has taken effect, with only the other operations that it needs."""
         value = self.answer[entry]
         members, head, done = configuration
         if entry in done:
             yield configuration
         elif head >= 0 and self.value[head] != value:
-            for after in self._taken(configuration, head, entry):
+            for after in self._dequeue(configuration, head, entry):
                 if entry not in after[2]:
-                    yield from self._answered(after, entry)
+                    yield from self._apply(after, entry)
         elif self.function[entry] == "peek":
-            yield from self._seen(configuration, entry)
+            yield from self._apply_peek(configuration, entry)
         else:
             for chosen in [head] if head >= 0 else self._bits(members & self.holding.get(value, 0)):
-                for ready in self._cleared(configuration, self._ahead(configuration, chosen), entry):
-                    yield self._without(ready, chosen, entry)
+                for ready in self._dequeue_all(configuration, self._blockers(configuration, chosen), entry):
+                    yield self._remove(ready, chosen, entry)
 
-    def _seen(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """A peek completes: a member is at the head, after any of the open dequeues, for it may stay there for ever."""
-        found, waiting = {configuration}, [configuration]
+    def _apply_peek(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
+        """The configurations in which a peek sees a member, after any open dequeues, since it may stay forever."""
+        visited, waiting = {configuration}, [configuration]
         for members, head, done in waiting:
             ready = members, head, done
-            self.budget.take(SEEN * len(self.open))
-            if len(waiting) > MORE * self.width or self.budget.left < 0:
+            self.budget.take(STEPS_PER_VISIT * len(self.open))
+            if len(waiting) > GROWTH * self.width or self.budget.left < 0:
                 self.narrowed = True
                 return
-            if entry in done:  # an equal member left while the peek was open
+            if entry in done:  # An equal member left while the peek was open.
                 yield ready
                 continue
-            allowed = [head] if head >= 0 else [m for m in self._bits(members) if not self._ahead(ready, m)]
+            allowed = [head] if head >= 0 else [m for m in self._bits(members) if not self._blockers(ready, m)]
             first: dict[int, int] = {}
             for member in allowed:
                 first.setdefault(self.value[member], member)
@@ -134,13 +130,13 @@ class Queue(Sweep):
                     continue
                 answer = self.answer[taker]
                 for member in first.values() if answer == UNANSWERED else [first[answer]] if answer in first else []:
-                    after = self._without(ready, member, taker)
-                    if after not in found:
-                        found.add(after)
+                    after = self._remove(ready, member, taker)
+                    if after not in visited:
+                        visited.add(after)
                         waiting.append(after)
 
-    def _ahead(self, configuration: Configuration, chosen: int) -> int:
-        """The members left that must leave before another: their enqueue had ended when its began."""
+    def _blockers(self, configuration: Configuration, chosen: int) -> int:
+        """The remaining members that must leave before the chosen one, because their enqueue ended before its began."""
         members, head, _ = configuration
         if head == chosen:
             return 0
@@ -152,17 +148,17 @@ class Queue(Sweep):
             ahead |= 1 << member
         return ahead
 
-    def _cleared(self, configuration: Configuration, members: int, spared: int) -> Iterator[Configuration]:
-        """The configurations in which open operations other than one have taken certain members, first ended first."""
+    def _dequeue_all(self, configuration: Configuration, members: int, spared: int) -> Iterator[Configuration]:
+        """The configurations in which open dequeues other than `spared` have taken some members, earliest first."""
         if not members:
             yield configuration
             return
         first = (members & -members).bit_length() - 1
-        for after in self._taken(configuration, first, spared):
-            yield from self._cleared(after, members & ~(1 << first), spared)
+        for after in self._dequeue(configuration, first, spared):
+            yield from self._dequeue_all(after, members & ~(1 << first), spared)
 
-    def _taken(self, configuration: Configuration, member: int, spared: int) -> Iterator[Configuration]:
-        """An open operation takes a member that may leave: one that answered it, else one that was never answered."""
+    def _dequeue(self, configuration: Configuration, member: int, spared: int) -> Iterator[Configuration]:
+        """Lets an open dequeue take a member: one that returned its value, or else one that never completed."""
         _, head, done = configuration
         if head >= 0 and head != member:
             return
@@ -170,34 +166,34 @@ class Queue(Sweep):
         for wanted in (self.value[member], UNANSWERED):
             for taker in takers:
                 if self.answer[taker] == wanted:
-                    yield self._without(configuration, member, taker)
+                    yield self._remove(configuration, member, taker)
                     return
 
-    def _without(self, configuration: Configuration, member: int, taker: int) -> Configuration:
-        """A member leaves; peeks that are open saw it at the head."""
+    def _remove(self, configuration: Configuration, member: int, taker: int) -> Configuration:
+        """Removes a member. Open peeks of its value are satisfied."""
         members, _, done = configuration
         value = self.value[member]
         saw = {e for e in self.takers if self.function[e] == "peek" and self.answer[e] == value}
-        return self._noticed((members & ~(1 << member), -1, done | saw | {taker}))
+        return self._satisfy_empty((members & ~(1 << member), -1, done | saw | {taker}))
 
-    def _noticed(self, configuration: Configuration) -> Configuration:
-        """Open operations that found the queue empty are answered where no member is certainly there."""
+    def _satisfy_empty(self, configuration: Configuration) -> Configuration:
+        """Satisfies the open operations that found the queue empty, if no member is certainly present."""
         members, head, done = configuration
         if members & self.settled or head >= 0:
             return configuration
         return members, head, done | {e for e in self.takers if self.answer[e] == ABSENT}
 
-    def _emptied(self, configuration: Configuration) -> Iterator[Configuration]:
-        """Where an operation waits to find the queue empty: all members that are certainly there leave."""
+    def _drain(self, configuration: Configuration) -> Iterator[Configuration]:
+        """If an open operation has yet to find the queue empty, dequeues all members that are certainly present."""
         members, head, done = configuration
         if all(e in done or self.answer[e] != ABSENT for e in self.takers):
             return
         certain = members & self.settled | (1 << head if head >= 0 else 0)
         if head >= 0:
-            for after in self._taken(configuration, head, -1):
-                yield from self._cleared(after, certain & ~(1 << head), -1)
+            for after in self._dequeue(configuration, head, -1):
+                yield from self._dequeue_all(after, certain & ~(1 << head), -1)
         else:
-            yield from self._cleared(configuration, certain, -1)
+            yield from self._dequeue_all(configuration, certain, -1)
 
     @staticmethod
     def _bits(members: int) -> Iterator[int]:
@@ -206,10 +202,10 @@ class Queue(Sweep):
             yield low.bit_length() - 1
             members ^= low
 
-    def was(self, configurations: Configurations) -> tuple[list[str], list[int]]:
+    def describe_alternatives(self, configurations: Configurations) -> tuple[list[str], list[int]]:
         """See `Sweep`."""
         ordered = sorted(configurations, key=lambda c: (c[0], c[1]))[:50]
         heads = dict.fromkeys(head if head >= 0 else next(self._bits(members), -1) for members, head, _ in ordered)
-        text = self.cells.calls.values.text
-        found = [f"{text(self.value[m])} was at the head" if m >= 0 else "it was empty" for m in heads]
-        return found, [self.enqueue[m] for m in heads if m >= 0][:3]
+        text = self.subhistories.calls.values.text
+        clauses = [f"{text(self.value[m])} was at the head" if m >= 0 else "it was empty" for m in heads]
+        return clauses, [self.enqueue[m] for m in heads if m >= 0][:3]

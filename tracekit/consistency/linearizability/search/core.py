@@ -1,14 +1,15 @@
-"""The few operations that a violation rests on: a core that is minimal under relaxing.
+"""Minimizes a counterexample to a *core*: a few operations that have no linearization on their own.
 
-The history is cut at a moment before it broke. What came before is summed up in the states that were possible then; an
-operation that was open at the cut may still take effect at any time, or never. Of the operations that began since,
-those of the core keep their moments and answers; the others are relaxed: they may take effect at any time, or never,
-with any answer. None is deleted: without a write, a read of its value would be wrong by itself. The core has no
-linearization from any of the states, and would have one if any single operation of it were relaxed as well. The cut is
-the latest of a few (16 events before the break, 64, 256, ...) from which the history still breaks.
+The history is cut shortly before the violation. The part before the cut is summarized by the states that were possible
+there, and an operation that was open at the cut may take effect at any time or never. Among the later operations, those
+of the core keep their times and responses. The others are *relaxed*: they may take effect at any time or never, with
+any response. None is deleted, because a read would then be wrong merely for lack of its write.
 
-Relaxing more never makes a history less linearizable, so what one pass cannot relax, a later pass cannot either: one
-pass over single operations, after ones over halves, quarters, ..., ends with a core of which none can be spared.
+The core has no linearization from any of those states, but would have one if any of its operations were relaxed too.
+The cut is the latest of a few candidates (16 events before the violation, 64, 256, ...) that still fails.
+
+Relaxing never makes a history less linearizable, so an operation that one pass must keep is also needed later. Passes
+over halves, quarters and so on, down to single operations, therefore end with a minimal core.
 """
 
 from __future__ import annotations
@@ -20,33 +21,33 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.consistency.cells import Cells, selected, without_unobserved
 from tracekit.consistency.linearizability.search.sweep import MEMORY, Stuck, from_states, states_at, timeline
+from tracekit.consistency.subhistories import Subhistories, select_entries, without_unobserved
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED, States
 from tracekit.history.operations import BEGINNING, NEVER
 
 NEAREST = 16
-"""Events between the break and the cut that is tried first."""
+"""The number of events between the violation and the first cut that is tried."""
 
-LITTLE_MEMORY = 2**26
-"""Bytes that the configurations of one attempt may take."""
+ATTEMPT_MEMORY = 2**26
+"""The memory limit for the configurations of one attempt, in bytes."""
 
-MOST_STATES = 100
-"""With more states than these before it, a cut explains nothing; an earlier one is taken."""
+MAX_STATES = 100
+"""A cut with more possible states than this explains nothing, so an earlier one is used."""
 
 
 @immutable_value
 class Core:
-    """Why a key has no linearization. Entries are those of `Cells.actions`.
+    """Why a key has no linearization. Operations are entries of `Subhistories.actions`.
 
     Attributes
     ----------
-    entries: the core, in order of completion; its last operation is the one that found no place.
-    relaxed: the other operations that were open or began since the cut.
-    states: codes of the states possible at the cut.
-    completed: operations of the key that had completed before the cut.
-    minimal: whether the core was shown to be so; else the budget ended.
+    entries: the core, sorted by completion. The last one is the operation that could not be linearized.
+    relaxed: the other operations that were open at the cut or began after it.
+    states: the codes of the states that were possible at the cut.
+    completed: the number of the key's operations that completed before the cut.
+    minimal: whether the budget was enough to prove the core minimal.
     """
 
     entries: tuple[int, ...]
@@ -56,29 +57,32 @@ class Core:
     minimal: bool
 
 
-def core_of(cells: Cells, stuck: Stuck, budget: Budget, scale: int, nearest: int = NEAREST) -> Core | None:
-    """The core of a key that broke at an operation; None where the limits leave no more than the whole history.
+def core_of(
+    subhistories: Subhistories, stuck: Stuck, budget: Budget, scale: int, nearest: int = NEAREST
+) -> Core | None:
+    """The core of a violated key; None if the limits allow nothing smaller than the whole history.
 
-    scale: as in `judge.decide`. nearest: how many events before the break the first cut is.
+    scale: see `exhaustive.decide`. nearest: the distance of the first cut from the violation, in events.
     """
-    part, entries = _until(cells, stuck)
+    part, entries = _until(subhistories, stuck)
     events = timeline(part)
     place = int(np.flatnonzero(events == 2 * int(np.flatnonzero(entries == stuck.entry)[0]) + 1)[0])
     invoked, completed = (np.full(len(entries), len(events) + 1, np.int64) for _ in range(2))
     for kind, places in ((0, invoked), (1, completed)):
-        found = np.flatnonzero((events & 1 == kind) & (np.arange(len(events)) <= place))
-        places[events[found] >> 1] = found
-    open_then = np.where(completed > place, NEVER, part.actions.end)  # those of the same moment as well
+        of_kind = np.flatnonzero((events & 1 == kind) & (np.arange(len(events)) <= place))
+        places[events[of_kind] >> 1] = of_kind
+    # This includes later completions with the same timestamp.
+    open_then = np.where(completed > place, NEVER, part.actions.end)
     part = replace(part, actions=replace(part.actions, end=open_then))
     cuts = sorted({max(0, place - nearest * 4**power) for power in range(14)})
     for cut, states in sorted(states_at(part, cuts, budget, MEMORY, scale).items(), reverse=True):
-        if len(states) > MOST_STATES and cut:
+        if len(states) > MAX_STATES and cut:
             continue
         live = completed >= cut
-        window = _Window(selected(part, live), np.flatnonzero(live), states, budget, scale)
+        window = _Window(select_entries(part, live), np.flatnonzero(live), states, budget, scale)
         kept = (invoked >= cut)[live]
         if window.breaks(kept):
-            kept, minimal = _minimised(window, kept)
+            kept, minimal = _minimize(window, kept)
             chosen = window.entries[kept]
             chosen = chosen[order_by(completed[chosen])]
             return Core(
@@ -91,34 +95,34 @@ def core_of(cells: Cells, stuck: Stuck, budget: Budget, scale: int, nearest: int
     return None
 
 
-def _until(cells: Cells, stuck: Stuck) -> tuple[Cells, Int64]:
-    """The operations of the key that began before the moment at which it broke."""
-    a = cells.actions
-    entries = np.flatnonzero((cells.key == cells.key[stuck.entry]) & (a.start <= a.end[stuck.entry]))
-    return selected(cells, entries), entries
+def _until(subhistories: Subhistories, stuck: Stuck) -> tuple[Subhistories, Int64]:
+    """The operations on the key that began by the time of the violation."""
+    a = subhistories.actions
+    entries = np.flatnonzero((subhistories.key == subhistories.key[stuck.entry]) & (a.start <= a.end[stuck.entry]))
+    return select_entries(subhistories, entries), entries
 
 
 @immutable
 class _Window:
-    """The operations since a cut, and the states at it. `entries` counts them in the cells up to the break."""
+    """The operations after a cut, and the states at the cut. `entries` indexes the history up to the violation."""
 
-    cells: Cells
+    subhistories: Subhistories
     entries: Int64
     states: Sequence[int]
     budget: Budget
     scale: int
 
     def breaks(self, kept: Bool) -> bool:
-        """Whether no linearization is left where only some operations keep their moments and answers."""
+        """Whether there is still no linearization when all operations but the kept ones are relaxed."""
         if self.budget.left < 0:
             return False
-        attempt = without_unobserved(relaxed(self.cells, ~kept))
-        return from_states(attempt, self.states, self.budget, LITTLE_MEMORY, self.scale) is False
+        attempt = without_unobserved(relax(self.subhistories, ~kept))
+        return from_states(attempt, self.states, self.budget, ATTEMPT_MEMORY, self.scale) is False
 
 
-def relaxed(cells: Cells, chosen: Bool) -> Cells:
-    """The cells, but the chosen operations may take effect at any time, or never, with any answer."""
-    a = cells.actions
+def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
+    """Lets the chosen operations take effect at any time or never, with any response."""
+    a = subhistories.actions
     observers = chosen & (a.effect == ANY)
     argument = a.argument
     if isinstance(a.values, States):
@@ -127,21 +131,21 @@ def relaxed(cells: Cells, chosen: Bool) -> Cells:
         a, argument=argument, start=np.where(chosen, BEGINNING, a.start), end=np.where(chosen, NEVER, a.end)
     )
     kept = ~observers
-    program = cells.program
+    program = subhistories.program
     if program is not None:
         program = np.where(chosen[:, None], -1, program)
     elif a.calls is None and not (chosen & (a.effect == COMPUTED)).any():
-        kept &= ~_superfluous(cells, chosen & ~observers)
-    return selected(replace(cells, actions=loose, program=program), kept)
+        kept &= ~_superfluous(subhistories, chosen & ~observers)
+    return select_entries(replace(subhistories, actions=loose, program=program), kept)
 
 
-def _superfluous(cells: Cells, chosen: Bool) -> Bool:
-    """Relaxed assignments beyond what can be of use.
+def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
+    """The relaxed assignments that are not needed.
 
-    Between two operations of the core, a shortest way from value to value takes no assignment twice. So of equal ones
-    as many as there are gaps around the core are enough.
+    Between two operations of the core, a shortest path from one value to another uses no assignment twice. So one copy
+    of an assignment for each gap around the core's operations is enough.
     """
-    a = cells.actions
+    a = subhistories.actions
     gaps = int((~chosen).sum()) + 1
     places = np.flatnonzero(chosen)
     rows = np.stack([a.equals, a.or_equals, a.effect], axis=1)[places]
@@ -149,13 +153,13 @@ def _superfluous(cells: Cells, chosen: Bool) -> Bool:
     kind = kind.reshape(-1)
     order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])
-    too_many = np.zeros(len(cells.key), np.bool_)
+    too_many = np.zeros(len(subhistories.key), np.bool_)
     too_many[places[order[np.arange(len(order)) - first >= gaps]]] = True
     return too_many
 
 
-def _minimised(window: _Window, kept: Bool) -> tuple[Bool, bool]:
-    """Relaxes halves, quarters, ..., single operations, as long as the rest still breaks."""
+def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:
+    """Relaxes halves, quarters and so on down to single operations, as long as the rest still fails."""
     kept = kept.copy()
     size = len(kept)
     while size > 1:

@@ -1,7 +1,7 @@
-"""The sweep over configurations: one pass through the events of a key, in steps within a budget of time and memory.
+"""Drives the search kernel through the events of each key, within a budget of steps and memory.
 
-A configuration is a value, or the state of an object, and which of the open operations have happened: what is possible
-at a moment is a set of them. See `tracekit.kernels.linearizability_search`.
+A configuration is a state of the object, together with the open operations that have taken effect. The sweep keeps the
+set of configurations that are possible after each event. See `tracekit.kernels.linearizability_search`.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ import numpy as np
 from tracekit.base.arrays import Int64, combine_codes, factorize, order_by, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
-from tracekit.consistency.cells import Cells
 from tracekit.consistency.findings import Undecided
+from tracekit.consistency.subhistories import Subhistories
 from tracekit.execution import STEPS, Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
@@ -26,40 +26,40 @@ from tracekit.kernels import linearizability_transitions as moves
 from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
 
 MEMORY = 2**30
-"""Bytes that configurations may take."""
+"""The memory limit for configurations, in bytes."""
 
-AMPLE = 2**20
-"""Bytes of configurations up to which a key is followed with its neighbours; beyond, see `search_narrow`."""
+BEAM_FROM_BYTES = 2**20
+"""A key whose configurations need more bytes than this is handed to the beam search in `narrow`."""
 
-ENOUGH = 2**60
-"""More configurations than there ever are."""
+UNLIMITED_WIDTH = 2**60
+"""A beam width that is never reached."""
 
-CALLED = 200
-"""Steps that a call of a model's step function stands for."""
+STEPS_PER_CALL = 200
+"""The budget steps charged for one call of a model's step function."""
 
 STATE_FACTOR = 8
-"""Bytes that states and transitions take in Python for each in the kernel's table, at a guess."""
+"""An estimate of the bytes that states and transitions take in Python, per byte of the kernel's table."""
 
-INTERPRETED = 20
-"""Steps that one of interpreted code stands for."""
+INTERPRETED_COST = 20
+"""The budget steps charged for one interpreted step."""
 
-PREPARED = 10_000
-"""Steps that it takes to lay out a key."""
+SETUP_STEPS = 10_000
+"""The budget steps charged for setting up a key."""
 
-TURN = 5_000_000
-"""Steps of the compiled kernel between two looks at the clock: some tenths of a second."""
+STEPS_PER_TURN = 5_000_000
+"""The steps of the compiled kernel between budget checks. They take a few tenths of a second."""
 
 
 @immutable_value
 class Stuck:
-    """Where a key has no linearization any more. Entries are those of `Cells.actions`.
+    """The point at which a key stops being linearizable. Operations are entries of `Subhistories.actions`.
 
     Attributes
     ----------
-    entry: the operation that cannot have happened before it completed.
-    values: codes of the values possible at its completion, whatever else happened.
-    open: entries of the other operations that were open then.
-    before: operations of the key that had completed.
+    entry: the operation that cannot have taken effect by its completion.
+    values: the codes of all states that were possible at its completion.
+    open: the other operations that were open then.
+    before: the number of the key's operations that had completed.
     """
 
     entry: int
@@ -68,34 +68,34 @@ class Stuck:
     before: int
 
 
-def timeline(cells: Cells) -> Int64:
-    """Events (2 * entry, + 1 for completions) of cells of one key in order of time."""
-    return _timeline(cells)[0]
+def timeline(subhistories: Subhistories) -> Int64:
+    """The events of one key in time order. An invocation is 2 * entry, and a completion is 2 * entry + 1."""
+    return _timeline(subhistories)[0]
 
 
-def previous(cells: Cells) -> Int64:
-    """Shape (k,): where program order counts, the last operation of the same client and key that had ended; else -1."""
-    found = np.full(len(cells.key), -1, np.int64)
-    if cells.program is None:
-        return found
-    client, turn = cells.program.T
-    order = order_by(cells.key, client, turn)
-    ended = (cells.actions.end[order] != NEVER) & (client[order] >= 0)
+def previous(subhistories: Subhistories) -> Int64:
+    """Shape (k,): the last completed operation of the same client and key; -1 if none or without program order."""
+    predecessor = np.full(len(subhistories.key), -1, np.int64)
+    if subhistories.program is None:
+        return predecessor
+    client, turn = subhistories.program.T
+    order = order_by(subhistories.key, client, turn)
+    ended = (subhistories.actions.end[order] != NEVER) & (client[order] >= 0)
     place = np.where(ended, np.arange(len(order)), -1)
     last = np.maximum.accumulate(np.r_[-1, place])[:-1]
     before = order[last]
-    follows = (last >= 0) & (cells.key[before] == cells.key[order]) & (client[before] == client[order])
-    found[order[follows]] = before[follows]
-    return found
+    follows = (last >= 0) & (subhistories.key[before] == subhistories.key[order]) & (client[before] == client[order])
+    predecessor[order[follows]] = before[follows]
+    return predecessor
 
 
-def open_at_once(cells: Cells) -> Int64:
-    """By key, the most operations that are open at one moment."""
-    widths = np.zeros(len(cells), np.int64)
-    event, _, _ = _timeline(cells)
+def open_at_once(subhistories: Subhistories) -> Int64:
+    """For each key, the largest number of operations that are open at once."""
+    widths = np.zeros(len(subhistories), np.int64)
+    event, _, _ = _timeline(subhistories)
     if not len(event):
         return widths
-    key = cells.key[event >> 1]
+    key = subhistories.key[event >> 1]
     depth = np.cumsum(1 - 2 * (event & 1))
     starts = np.flatnonzero(np.r_[True, key[1:] != key[:-1]])
     base = np.zeros(len(starts), np.int64)
@@ -105,30 +105,32 @@ def open_at_once(cells: Cells) -> Int64:
 
 
 def words_of(slots: Any) -> Any:
-    """How many numbers it takes to say which of the operations open at once have happened."""
+    """The number of 64-bit words in a mask of that many open operations."""
     return 1 + (slots - 1) // layout.BITS
 
 
-def _timeline(cells: Cells) -> tuple[Int64, Int64, Int64]:
-    """Events (2 * entry, + 1 for completions) by key, then time, invocations before completions; each key's bounds."""
-    a = cells.actions
-    n = len(cells.key)
+def _timeline(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
+    """The events sorted by key and time, invocations first, and where each key's events begin and end."""
+    a = subhistories.actions
+    n = len(subhistories.key)
     ended = np.flatnonzero(a.end != NEVER)
     event = np.concatenate([2 * np.arange(n), 2 * ended + 1])
-    moment = np.concatenate([a.start, a.end[ended]])
-    event = event[order_by(cells.key[event >> 1], moment, event & 1)]
-    key = cells.key[event >> 1]
+    time = np.concatenate([a.start, a.end[ended]])
+    event = event[order_by(subhistories.key[event >> 1], time, event & 1)]
+    key = subhistories.key[event >> 1]
     first = np.flatnonzero(np.r_[True, key[1:] != key[:-1]]) if n else np.empty(0, np.int64)
     return event, first, np.r_[first[1:], len(event)] if n else first
 
 
-def from_states(cells: Cells, states: Sequence[int], budget: Budget, memory: int, scale: int) -> bool | None:
-    """Whether the operations of cells of one key have a linearization from one of the states; None: limits reached."""
-    sweep = Sweep.of_one_key(cells, memory)
+def from_states(
+    subhistories: Subhistories, states: Sequence[int], budget: Budget, memory: int, scale: int
+) -> bool | None:
+    """Whether one key has a linearization from any of the states; None if a limit was reached."""
+    sweep = Sweep.of_one_key(subhistories, memory)
     if sweep is None:
         return True
     undecided = False
-    budget.take(PREPARED)
+    budget.take(SETUP_STEPS)
     for state in states:
         sweep.start(state)
         status, _ = sweep.advance(budget, scale)
@@ -138,46 +140,48 @@ def from_states(cells: Cells, states: Sequence[int], budget: Budget, memory: int
     return None if undecided else False
 
 
-def states_at(cells: Cells, places: Sequence[int], budget: Budget, memory: int, scale: int) -> dict[int, list[int]]:
-    """Of cells of one key, the states that are possible before events of its timeline, whatever open operations do.
+def states_at(
+    subhistories: Subhistories, places: Sequence[int], budget: Budget, memory: int, scale: int
+) -> dict[int, list[int]]:
+    """The states of one key that are possible before the given events, whatever its open operations do.
 
-    places: rising; those that the limits do not let it reach are left out.
+    places: ascending indices into its `timeline`. Those that the limits put out of reach are left out.
     """
-    sweep = Sweep.of_one_key(cells, memory)
-    found: dict[int, list[int]] = {}
+    sweep = Sweep.of_one_key(subhistories, memory)
+    states: dict[int, list[int]] = {}
     if sweep is None:
-        return found
-    sweep.start(int(cells.initial[cells.key[0]]))
+        return states
+    sweep.start(int(subhistories.initial[subhistories.key[0]]))
     for place in places:
         sweep.keys[0, layout.END_EVENT] = place
         status, _ = sweep.advance(budget, scale)
         if status != layout.HOLDS:
             break
-        found[place] = sweep.states()
-        # The key goes on where it stood.
+        states[place] = sweep.states()
+        # Resume the key where it stopped.
         sweep.progress[layout.KEY], sweep.progress[layout.STAGE] = 0, 1
-    return found
+    return states
 
 
 class Sweep:
-    """The arrays of one run of the kernel over some keys, and what is done when it stops."""
+    """The arrays for running the kernel over some keys, and the handling of each reason for which it stops."""
 
-    def __init__(self, cells: Cells, slots: int, memory: int = MEMORY, logged: bool = False) -> None:
-        self.cells, words = cells, words_of(slots)
-        self.events, first, end = _timeline(cells)
-        self.key_of = cells.key[self.events[first] >> 1]
-        # Short keys first: an exhausted budget then leaves as few keys undecided as possible.
+    def __init__(self, subhistories: Subhistories, slots: int, memory: int = MEMORY, logged: bool = False) -> None:
+        self.subhistories, words = subhistories, words_of(slots)
+        self.events, first, end = _timeline(subhistories)
+        self.key_of = subhistories.key[self.events[first] >> 1]
+        # Take short keys first, so that an exhausted budget leaves as few as possible undecided.
         by_size = order_by(end - first)
         self.key_of = self.key_of[by_size]
         self.keys = np.zeros((len(first), 6), np.int64)
         self.keys[:, layout.FIRST_EVENT], self.keys[:, layout.END_EVENT] = first[by_size], end[by_size]
-        self.keys[:, layout.INITIAL], self.keys[:, layout.FINAL] = cells.initial[self.key_of], -1
+        self.keys[:, layout.INITIAL], self.keys[:, layout.FINAL] = subhistories.initial[self.key_of], -1
         self.actions = self._actions()
         classes = int(self.actions[:, moves.SAME].max(initial=0)) + 1
         self.work = np.zeros(2 * slots + 2 * words + classes, np.int64)
         self.progress = np.zeros(layout.PROGRESS, np.int64)
         self.progress[layout.SLOTS], self.progress[layout.WORDS] = slots, words
-        self.progress[layout.MOST] = ENOUGH
+        self.progress[layout.MOST] = UNLIMITED_WIDTH
         size = 1024
         while size // 2 < 2 * (slots + 8):
             size *= 2
@@ -195,8 +199,8 @@ class Sweep:
         self.log = np.zeros((1_000_000 if logged else 0, 3), np.int64)
 
     def _actions(self) -> Int64:
-        a = self.cells.actions
-        n = len(self.cells.key)
+        a = self.subhistories.actions
+        n = len(self.subhistories.key)
         actions = np.zeros((n, moves.ACTION), np.int64)
         columns = (a.equals, a.or_equals, a.differs, a.effect, a.argument)
         _, same = factorize(combine_codes(*columns))
@@ -210,10 +214,10 @@ class Sweep:
         actions[:, moves.PLAIN] = plain
         actions[:, moves.DEADLINE] = deadline
         actions[:, moves.AFTER] = -1
-        if self.cells.program is not None:
-            # Whether an operation may happen depends on what its client did before: no two do the same, and none is
-            # answered or hidden by the way.
-            actions[:, moves.AFTER] = previous(self.cells)
+        if self.subhistories.program is not None:
+            # Each operation waits for its client's previous one, so no two are interchangeable, and none may be applied
+            # or hidden eagerly.
+            actions[:, moves.AFTER] = previous(self.subhistories)
             actions[:, moves.SAME] = np.arange(n)
             actions[:, moves.PLAIN] = 0
             actions[a.effect == ANY, moves.EFFECT] = moves.KEEPS
@@ -221,41 +225,41 @@ class Sweep:
         return actions
 
     @classmethod
-    def of_one_key(cls, cells: Cells, memory: int) -> Sweep | None:
-        """For `start` and `advance`; None where the cells have no operation."""
-        if not len(cells.key):
+    def of_one_key(cls, subhistories: Subhistories, memory: int) -> Sweep | None:
+        """A sweep for use with `start` and `advance`; None if there are no operations."""
+        if not len(subhistories.key):
             return None
-        return cls(cells, int(open_at_once(cells).max()), memory)
+        return cls(subhistories, int(open_at_once(subhistories).max()), memory)
 
     def start(self, state: int) -> None:
-        """Begins the first key anew, from a state."""
+        """Restarts the first key from a state."""
         self.keys[0, layout.INITIAL], self.keys[0, layout.VERDICT] = state, 0
         self.progress[layout.KEY], self.progress[layout.STAGE] = 0, 0
 
     def states(self) -> list[int]:
-        """The states of the configurations at hand."""
+        """The states of the current configurations."""
         side, count = int(self.progress[layout.SIDE]), int(self.progress[layout.COUNT])
         return [int(state) for state in unique(self.configs[side, :count, sets.VALUE_OF])]
 
     def run(self, budget: Budget, scale: int) -> Iterator[tuple[int, Stuck | Undecided | None]]:
-        """Goes through all keys, and yields those that have no linearization or had to be left.
+        """Sweeps all keys, and yields those that are violated or undecided.
 
-        None: a key of which too much is possible for `AMPLE` bytes.
+        It yields None for a key that needs more than `BEAM_FROM_BYTES` bytes.
         """
-        self.room = AMPLE
+        self.room = BEAM_FROM_BYTES
         while self.progress[layout.KEY] < len(self.keys):
             status, reason = self.advance(budget, scale)
             if status == layout.VIOLATED:
                 at = int(self.progress[layout.KEY]) - 1
                 yield int(self.key_of[at]), self.stuck(at)
             elif reason is not None:
-                key, left = int(self.key_of[int(self.progress[layout.KEY])]), self.left(reason)
+                key, left = int(self.key_of[int(self.progress[layout.KEY])]), self.give_up(reason)
                 yield key, left if budget.left < 0 else None
                 while budget.left < 0 and self.progress[layout.KEY] < len(self.keys):
-                    yield int(self.key_of[int(self.progress[layout.KEY])]), self.left(reason)
+                    yield int(self.key_of[int(self.progress[layout.KEY])]), self.give_up(reason)
 
     def advance(self, budget: Budget, scale: int) -> tuple[int, Statement | None]:
-        """Goes on until a key is VIOLATED, all are done (HOLDS), or a limit is reached: OVERFLOW, and which one."""
+        """Runs until a key is VIOLATED, all keys are done (HOLDS), or a limit is reached (OVERFLOW and why)."""
         try:
             return self._advance(budget, scale)
         except KeyboardInterrupt:
@@ -270,8 +274,8 @@ class Sweep:
             why = f"{self.progress[layout.SLOTS]:,} operations open at once are too many"
             return layout.OVERFLOW, Statement(Why.UNSUPPORTED, why)
         while True:
-            # Interpreted steps are slow; short turns let a hard search move on to the compiled kernel.
-            steps = 20_000 if self.spent * scale < COMPILE_FROM else TURN
+            # Interpreted steps are slow, so short turns let a hard search switch to the compiled kernel early.
+            steps = 20_000 if self.spent * scale < COMPILE_FROM else STEPS_PER_TURN
             run = kernels("linearizability_search", work=max(self.spent * scale, steps))
             self.progress[layout.STEPS] = steps
             status = run.advance(
@@ -279,7 +283,7 @@ class Sweep:
             )
             taken = steps - max(int(self.progress[layout.STEPS]), 0)
             self.spent += taken
-            budget.take(taken if steps == TURN else INTERPRETED * taken)
+            budget.take(taken if steps == STEPS_PER_TURN else INTERPRETED_COST * taken)
             self.peak = max(self.peak, int(self.progress[layout.PEAK]))
             if status in (layout.HOLDS, layout.VIOLATED):
                 return status, None
@@ -301,11 +305,11 @@ class Sweep:
         return True
 
     def _transition(self) -> int:
-        """Fills in what the kernel misses, and what it will ask next: the other open calls at the same state.
+        """Computes the transition that the kernel lacks, and those of the other open calls from the same state.
 
-        Returns how many steps of a budget that took.
+        Returns the budget steps that this took.
         """
-        calls, took = len(self.known), getattr(self.cells.actions.values, "took", 0.0)
+        calls, took = len(self.known), getattr(self.subhistories.actions.values, "took", 0.0)
         state, missing = int(self.progress[layout.STATE]), int(self.progress[layout.ARGUMENT])
         pending = self.work[: int(self.progress[layout.PENDING])]
         others = self.actions.take(pending, axis=0)[:, moves.EFFECT : moves.VALUE + 1].tolist()
@@ -313,8 +317,10 @@ class Sweep:
             if (state, argument) in self.known:
                 continue
             self.known.add((state, argument))
-            found = self.cells.actions.values.successors(state, argument)
-            entries = [2 * after + 1 for after in found[:-1]] + [2 * found[-1] if found else moves.REFUSED]
+            successors = self.subhistories.actions.values.successors(state, argument)
+            entries = [2 * after + 1 for after in successors[:-1]] + [
+                2 * successors[-1] if successors else moves.REFUSED
+            ]
             if 2 * (self.entries + len(entries)) >= len(self.transitions):
                 old = self.transitions
                 self.transitions = np.full((_doubled(len(old), self.entries + len(entries)), 4), -1, np.int64)
@@ -322,17 +328,19 @@ class Sweep:
             for nth, entry in enumerate(entries):
                 moves.remember(self.transitions, state, argument, nth, entry)
             self.entries += len(entries)
-        seconds = getattr(self.cells.actions.values, "took", 0.0) - took  # of code that is not ours
-        return CALLED * (len(self.known) - calls) + int(seconds * STEPS)
+        seconds = (
+            getattr(self.subhistories.actions.values, "took", 0.0) - took
+        )  # This is the time spent in the user's model.
+        return STEPS_PER_CALL * (len(self.known) - calls) + int(seconds * STEPS)
 
-    def left(self, reason: Statement) -> Undecided:
-        """Gives up the key at hand, so that the next is gone on with."""
+    def give_up(self, reason: Statement) -> Undecided:
+        """Gives up on the current key and moves to the next."""
         at = int(self.progress[layout.KEY])
         begun = self.progress[layout.STAGE] != 0
         event = int(self.events[self.progress[layout.EVENT] if begun else self.keys[at, layout.FIRST_EVENT]])
         pending = self.work[: int(self.progress[layout.PENDING]) if begun else 0]
         answered = pending[self.actions[pending, moves.REQUIRED] == 1]
-        start, operation = self.cells.actions.start, self.cells.actions.operation
+        start, operation = self.subhistories.actions.start, self.subhistories.actions.operation
         oldest = min(answered.tolist(), key=lambda entry: int(start[entry]), default=event >> 1)
         left = Undecided(
             reason,
@@ -355,21 +363,21 @@ class Sweep:
         return Stuck(int(self.events[place] >> 1), tuple(self.states()), tuple(pending[1:].tolist()), before)
 
     def orders(self) -> Iterator[tuple[int, Int64]]:
-        """The keys that hold, each with its linearization, as operations; nothing where the history is too large."""
+        """Yields each key that holds with its linearization, unless the history was too large to log."""
         if not self._logged:
             return
         for at in np.flatnonzero(self.keys[:, layout.VERDICT] == layout.HOLDS):
             events = self.events[self.keys[at, layout.FIRST_EVENT] : self.keys[at, layout.END_EVENT]]
             order = self._linearization(events, int(self.keys[at, layout.FINAL]))
-            yield int(self.key_of[at]), self.cells.actions.operation[order]
+            yield int(self.key_of[at]), self.subhistories.actions.operation[order]
 
     @property
     def _logged(self) -> bool:
-        """Whether the path of every configuration was kept."""
+        """Whether the path to every configuration was logged."""
         return bool(len(self.log)) and bool(self.progress[layout.LOGGED] < len(self.log))
 
     def _so_far(self, at: int) -> list[int]:
-        """A linearization of the events of a key before the one at hand."""
+        """A linearization of a key's events before the current one."""
         if not self._logged:
             return []
         events = self.events[self.keys[at, layout.FIRST_EVENT] : self.progress[layout.EVENT]]
@@ -377,12 +385,12 @@ class Sweep:
         return self._linearization(events, node)
 
     def _linearization(self, events: Int64, node: int) -> list[int]:
-        """The order that a configuration stands for, by replaying the logged steps that led to it."""
+        """Reconstructs a configuration's linearization by replaying the logged steps that led to it."""
         steps: list[tuple[int, int]] = []
         while node >= 0:
             steps.append((int(self.log[node, 1]), int(self.log[node, 2])))
             node = int(self.log[node, 0])
-        first = self.cells.initial[self.cells.key[events[:1] >> 1]]
+        first = self.subhistories.initial[self.subhistories.key[events[:1] >> 1]]
         replay = _Replay(self.actions, steps, self.transitions, *first)
         for event in events:
             replay.step(int(event))
@@ -390,9 +398,9 @@ class Sweep:
 
 
 class _Replay:
-    """Plays the logged steps, last to be popped first, against the events of one key, with the sweep's own rules.
+    """Replays logged steps against the events of one key, with the kernel's rules. Steps are popped from the end.
 
-    The order is kept in parts, one from each plain write on; hidden writes and the observers that they answer go to
+    The order is kept in parts, each starting at a plain write. A hidden write and the observers that it satisfies go to
     the end of the part before the last plain write.
     """
 
@@ -410,7 +418,7 @@ class _Replay:
         return [op for part in self.parts for op in part]
 
     def step(self, event: int) -> None:
-        """The next event: an operation opens, or completes and must have happened."""
+        """Processes one event. An operation that completes must have taken effect afterwards."""
         op = event >> 1
         if not event & 1:
             self.open[op] = len(self.parts)
@@ -450,7 +458,7 @@ class _Replay:
 
 
 def _doubled(size: int, entries: int) -> int:
-    """The next power of two that leaves a table of so many entries half empty."""
+    """Doubles a table's size until that many entries fill less than half of it."""
     while size <= 2 * entries:
         size *= 2
     return size

@@ -1,4 +1,4 @@
-"""Sets to which no member is added twice, and from which none is removed twice: each member is judged alone."""
+"""Sets in which no member is added twice or removed twice. Each member is judged alone."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.consistency.cells import Cells
-from tracekit.consistency.findings import CERTIFIED, Broken, Findings, broken_by
+from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, broken_by
 from tracekit.consistency.linearizability.containers.elements import Line, by_key, line_of
+from tracekit.consistency.subhistories import Subhistories
 from tracekit.history.models import UNANSWERED
 from tracekit.history.operations import NEVER
 
@@ -19,12 +19,12 @@ FAR = 2**62
 
 @immutable
 class Roles:
-    """What each operation does or tells. An add that changed nothing found its member, a remove that did so did not.
+    """What each operation does or observes. An add or remove that reports no change only observes its member.
 
     Attributes
     ----------
-    adds, removes, there, absent: shape (k,): of each operation one holds, or, where its answer is none, no one.
-    took: removes that say that they found their member.
+    adds, removes, there, absent: shape (k,). At most one is true for each operation; none if its result is invalid.
+    took: the removes that report having found their member.
     """
 
     adds: Bool
@@ -34,9 +34,9 @@ class Roles:
     took: Bool
 
 
-def roles(cells: Cells) -> Roles:
-    """Of all operations of cells of the model set."""
-    calls = cells.calls
+def roles(subhistories: Subhistories) -> Roles:
+    """Classifies all operations on sets."""
+    calls = subhistories.calls
     add, remove, contains = (
         isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
         for name in ("add", "remove", "contains")
@@ -53,12 +53,16 @@ def roles(cells: Cells) -> Roles:
 
 @immutable
 class _Members:
-    """By member: what adds and removes it, -1 if nothing does; who found it, ended first and began last; who did not.
+    """The decisive operations on each member, or -1 where there is none.
 
+    Attributes
+    ----------
     of: the member of each operation.
+    found_first, found_last: among the operations that found the member, the first to end and the last to begin.
+    missed_last: the last to begin among those that did not find it.
     """
 
-    cells: Cells
+    subhistories: Subhistories
     line: Line
     role: Roles
     of: Int64
@@ -70,9 +74,9 @@ class _Members:
     missed_last: Int64
 
 
-def _members(cells: Cells) -> _Members:
-    calls, line, role = cells.calls, line_of(cells), roles(cells)
-    named, of = factorize(cells.key * (len(calls.values) + 1) + calls.given)
+def _members(subhistories: Subhistories) -> _Members:
+    calls, line, role = subhistories.calls, line_of(subhistories), roles(subhistories)
+    named, of = factorize(subhistories.key * (len(calls.values) + 1) + calls.given)
 
     def best(chosen: Bool, by: Int64) -> Int64:
         slots = np.full(len(named), -1, np.int64)
@@ -83,7 +87,7 @@ def _members(cells: Cells) -> _Members:
 
     start, end = line.start, line.end
     return _Members(
-        cells,
+        subhistories,
         line,
         role,
         of,
@@ -96,24 +100,24 @@ def _members(cells: Cells) -> _Members:
     )
 
 
-def decide(cells: Cells) -> Findings:
+def decide(subhistories: Subhistories) -> Findings:
     """Judges every key. O(n log n).
 
-    A member is out, in, and out again; or its remove came first and changed nothing. The add comes as late, the remove
-    as early as what was seen allows.
+    A member is absent, then present, then absent again, unless its remove came first and changed nothing. The add is
+    placed as late, and the remove as early, as the observations allow.
     """
-    g = _members(cells)
+    g = _members(subhistories)
     line = g.line
 
-    def at(entries: Int64, moments: Int64, missing: int) -> Int64:
-        return np.where(entries >= 0, moments[entries], missing)
+    def at(entries: Int64, positions: Int64, missing: int) -> Int64:
+        return np.where(entries >= 0, positions[entries], missing)
 
     took = np.zeros(len(g.key), np.bool_)
     took[g.of[g.role.took]] = True
     wanted = (g.found_first >= 0) | took
-    open_add = (g.add >= 0) & (at(g.add, cells.actions.end, 0) == NEVER) & ~wanted
+    open_add = (g.add >= 0) & (at(g.add, subhistories.actions.end, 0) == NEVER) & ~wanted
     has_add = (g.add >= 0) & ~open_add
-    # In by the first who found it, and out after the last who did.
+    # The member is present by the end of its first sighting, and until the start of its last.
     found_by, found_from = at(g.found_first, line.end, FAR), at(g.found_last, line.start, -FAR)
     add_from, add_by = at(g.add, line.start, 0), np.minimum(at(g.add, line.end, 0), found_by)
     out_from, out_by = (
@@ -124,20 +128,20 @@ def decide(cells: Cells) -> Findings:
     spans = (g.remove >= 0) & (add_from <= add_before) & (out_from <= out_by)
     inside = g.role.absent & (line.start > add_before[g.of]) & (line.end < out_from[g.of])
     spans[g.of[inside]] = False
-    forced = (g.remove >= 0) & (at(g.remove, cells.actions.end, NEVER) != NEVER)
+    forced = (g.remove >= 0) & (at(g.remove, subhistories.actions.end, NEVER) != NEVER)
     needs_from = np.maximum(add_from, at(g.missed_last, line.start, -FAR))
     needs_from = np.maximum(needs_from, np.where(forced, at(g.remove, line.start, 0), -FAR))
     stays = ~took & (needs_from <= add_by)
     fine = np.where(has_add, spans | stays, ~wanted)
     broken: dict[int, Broken] = {}
-    ended = cells.history.operations.end
+    ended = subhistories.history.operations.end
     for member in np.flatnonzero(~fine).tolist():
         key = int(g.key[member])
         wrong = _contradiction(g, member, bool(has_add[member]), np.flatnonzero(inside & (g.of == member)))
         others = broken.get(key, wrong)
         first = wrong if ended[wrong.breaks] < ended[others.breaks] else others
         broken[key] = replace(first, count=others.count + (key in broken))
-    if broken or len(cells.key) > CERTIFIED:
+    if broken or len(subhistories.key) > MAX_CERTIFIED:
         return Findings(broken)
     spans &= has_add & ~stays
     added = np.where(spans, np.minimum(add_before, out_from), add_by)
@@ -156,20 +160,21 @@ def _linearizations(g: _Members, has_add: Bool, spans: Bool, added: Int64, remov
     at[adds], rank[adds] = in_at[adds], 1
     removes = role.removes & spans[of]
     at[removes], rank[removes] = out_at[removes], 3
-    at[(role.adds & ~has_add[of]) | (role.removes & ~spans[of] & (g.cells.actions.end == NEVER))] = -1
-    return by_key(g.cells, at, rank)
+    at[(role.adds & ~has_add[of]) | (role.removes & ~spans[of] & (g.subhistories.actions.end == NEVER))] = -1
+    return by_key(g.subhistories, at, rank)
 
 
 def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Broken:
-    """The few operations on a member that contradict each other."""
-    cells, line, calls, key = g.cells, g.line, g.cells.calls, int(g.key[member])
+    """The violation that shows the few operations on a member that contradict each other."""
+    subhistories, line, calls, key = g.subhistories, g.line, g.subhistories.calls, int(g.key[member])
     entries = np.flatnonzero(g.of == member)
-    value, where = calls.values.text(int(calls.given[entries[0]])), cells.name(key)
+    value, where = calls.values.text(int(calls.given[entries[0]])), subhistories.name(key)
     if not has_add:
         seen = entries[(g.role.there | g.role.took)[entries]]
         first = int(seen[np.argmin(line.end[seen])])
-        text = f"{cells.history.who(cells.actions.operation[first])} found {value} in {where}, but nobody had added it."
-        return broken_by(cells, "never-inserted", text, (first,))
+        who = subhistories.history.who(subhistories.actions.operation[first])
+        text = f"{who} found {value} in {where}, but nobody had added it."
+        return broken_by(subhistories, "never-inserted", text, (first,))
     slots = (g.add, g.remove, g.found_first, g.found_last, g.missed_last)
     core = {int(slot[member]) for slot in slots if slot[member] >= 0} | set(inside[:1].tolist())
     if g.remove[member] >= 0:
@@ -179,6 +184,6 @@ def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Br
     elif g.found_first[member] >= 0 and line.end[g.found_first[member]] < line.start[g.add[member]]:
         text = f"{value} was found in {where} before it was added."
     else:
-        missed = cells.history.who(cells.actions.operation[g.missed_last[member]])
+        missed = subhistories.history.who(subhistories.actions.operation[g.missed_last[member]])
         text = f"{missed} did not find {value} in {where}, but it had been added and nobody had removed it."
-    return broken_by(cells, "contradicting-answers", text, core)
+    return broken_by(subhistories, "contradicting-answers", text, core)

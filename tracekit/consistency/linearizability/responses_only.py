@@ -1,7 +1,7 @@
-"""Linearizability of a history in which only the answers are recorded, one line after each call.
+"""Linearizability of a history that records only responses, one line after each call.
 
-A call began at the latest with its answer, and at the earliest after its client's previous one. Longer calls allow
-more orders. So the history is linearizable if it is with the shortest calls, and is not if it is not with the longest.
+A call began after its client's previous response, and no later than its own. Longer calls allow more orders. So the
+history is linearizable if it is with the shortest calls, and it is not if it fails even with the longest.
 """
 
 from __future__ import annotations
@@ -13,21 +13,21 @@ import numpy as np
 
 from tracekit.base.arrays import isin, order_by
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.consistency.history import ANSWERING, history_of
+from tracekit.consistency.history import DESCRIBED_BY_RESULT, history_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
 
 if TYPE_CHECKING:
     from tracekit.rules.check import CheckFunction
 
-STEPS = (
+ADVICE = (
     'duration = { constant = "100ms" } under [operation] in the mapping, if no call takes longer',
     "--expect sequential, which needs only the order of each client's calls",
 )
 
 
-def judged(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult:
-    """The verdict that does not depend on when the calls began; else unknown. Costs two runs of `judge` at most."""
+def judge_without_invocations(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult:
+    """The verdict if it does not depend on when the calls began, else UNKNOWN. Runs `judge` at most twice."""
     shortest = judge(_with_starts(execution, longest=False), options)
     if not shortest.violations_total:
         return shortest
@@ -38,25 +38,26 @@ def judged(execution: Execution, options: Options, judge: CheckFunction) -> Chec
     first = shortest.violations[0]
     finding = first.summary.facts["without_skew"] if isinstance(first.summary, Statement) else first.summary
     why = Statement(Why.EVENTS_MISSING, f"{finding} But no invocation is recorded, and a slow call may explain it.")
-    return replace(longest, certificate=None, reasons=(why, *longest.reasons), suspected=(first,), tried=STEPS)
+    return replace(longest, certificate=None, reasons=(why, *longest.reasons), suspected=(first,), tried=ADVICE)
 
 
 def _with_starts(execution: Execution, *, longest: bool) -> Execution:
-    """The same run, in which each answer also stands for its invocation."""
+    """The same run with a start time for every call, making the calls as long or as short as possible."""
     operations, trace, model = execution.operations, execution.trace, execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")
     start = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
     order = order_by(operations.process, trace.seq[operations.row])
     follows, earliest = np.append(False, np.diff(operations.process[order]) == 0), start.copy()
     _, tick, answers = np.unique(start, return_inverse=True, return_counts=True)
-    after = start + (answers[tick] == 1)  # another answer in the same tick may have come after the next call began
+    # Another response with the same timestamp may have come after the next call began.
+    after = start + (answers[tick] == 1)
     earliest[order] = np.minimum(np.where(follows, np.roll(after[order], 1), start.min()), start[order])
     f, given, slow = operations.f, operations.returned, np.full(len(start), longest)
     if given is not None and f is not None and f.texts is not None:
         calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.values]
-        # It is no reason for doubt that a consumer logs an element before its producer does, or just misses it.
+        # A consumer may well log an element before its producer does, or narrowly miss it.
         slow |= (calls == "enqueue") | ((calls == "dequeue") & ~given.present)
-        given = replace(given, valid=given.present & ~isin(calls, list(ANSWERING)))
+        given = replace(given, valid=given.present & ~isin(calls, list(DESCRIBED_BY_RESULT)))
     start = np.where(slow, earliest, start)
     made = Execution(trace, execution.options)
     made.operations = replace(operations, invoke=operations.completion, invoked=given, start=start, problems={})

@@ -1,0 +1,151 @@
+"""The general method for any model: follows every order that may explain a key, until none is left."""
+
+from __future__ import annotations
+
+import itertools
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
+from tracekit.consistency.history import BEFORE, Tie, either
+from tracekit.consistency.linearizability.search.core import core_of
+from tracekit.consistency.linearizability.search.narrow import follow
+from tracekit.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, open_at_once, words_of
+from tracekit.consistency.subhistories import Subhistories, of_keys
+from tracekit.execution import Budget
+from tracekit.history.models import ABSENT, ANY, COMPUTED
+from tracekit.order.happens_before import SAME_PROCESS
+from tracekit.results import Violation
+from tracekit.trace.memory import installed
+
+MAX_SHOWN = 12
+"""A witness shows only this many of a core's last operations. Its facts name them all."""
+
+LOGGED = 10_000
+"""Searches of up to this many operations log the path to every configuration, for certificates."""
+
+
+def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, scale: int = 1) -> Findings:
+    """Judges every key. It is exponential in the number of operations that are open at once.
+
+    memory: the bytes that configurations may take. A budget above one minute raises this, up to half of the machine's.
+    scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
+    """
+    widths, total = open_at_once(subhistories), len(subhistories.key)
+    memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
+    broken: dict[int, Broken] = {}
+    undecided: dict[int, Undecided] = {}
+    orders: dict[int, Int64] = {}
+    peak = 1
+    words = np.where(widths > 0, words_of(widths), 0)
+    for chosen in (words == width for width in unique(words[words > 0])):
+        part = of_keys(subhistories, chosen)
+        sweep = Sweep(part, int(widths[chosen].max()), memory, total <= LOGGED)
+        for key, outcome in sweep.run(budget, scale):
+            of_key = part
+            if outcome is None:
+                of_key = of_keys(part, np.arange(len(subhistories)) == key)
+                own_sweep = Sweep(of_key, int(widths[key]), memory, total <= LOGGED)
+                outcome = follow(own_sweep, budget, scale)
+                if total <= MAX_CERTIFIED:
+                    orders.update(own_sweep.orders())
+                peak = max(peak, own_sweep.peak)
+            if isinstance(outcome, Undecided):
+                undecided[key] = outcome
+            elif outcome is not None:
+                broken[key] = Broken(
+                    int(of_key.actions.operation[outcome.entry]), partial(_describe_stuck, of_key, outcome, total)
+                )
+        if total <= MAX_CERTIFIED:
+            orders.update(sweep.orders())
+        peak = max(peak, sweep.peak)
+    method = f"search ({_why(subhistories)}; {int(widths.max(initial=0))} open at once)"
+    return Findings(
+        broken,
+        undecided,
+        orders,
+        {"search": (method, int((widths > 0).sum()))},
+        facts={"configurations": peak} if total else {},
+    )
+
+
+def _why(subhistories: Subhistories) -> str:
+    actions = subhistories.actions
+    if actions.calls is not None:
+        return "a model with a step function"
+    reasons = []
+    if ((actions.equals != ANY) & (actions.effect != ANY)).any() or (actions.differs != ANY).any():
+        reasons.append("cas")
+    if (actions.argument != ANY).any():
+        reasons.append("append")
+    return " and ".join(reasons) or "a value written twice"
+
+
+def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget: Budget) -> Violation:
+    """The violation for an operation that could not take effect anywhere in its interval."""
+    a, values, history = subhistories.actions, subhistories.actions.values, subhistories.history
+    operation, wanted = int(a.operation[stuck.entry]), int(a.equals[stuck.entry])
+    written = (subhistories.key == subhistories.key[stuck.entry]) & ((a.effect == wanted) | (a.effect == COMPUTED))
+    if (
+        wanted not in (ANY, ABSENT, subhistories.initial[subhistories.key[stuck.entry]])
+        and a.effect[stuck.entry] == ANY
+        and not written.any()
+    ):
+        return history.unwritten(operation)
+    core, possible = core_of(subhistories, stuck, budget, scale), [values.text(state) for state in stuck.values]
+    if a.calls is None:
+        why = f"{history.object_name(operation)} was {either(possible)} by then"
+    else:
+        why = either([values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]])
+    orders = ", in every order that fits the other answers" if stuck.open or len(possible) > 1 else ""
+    text = f"{history.did(operation)}, but {why}{orders}."
+    facts = history.facts(operation) | {
+        f"possible_{'values' if a.calls is None else 'states'}": possible[:20],
+        "operations_before": stuck.before,
+        "open_then": [history.event(a.operation[e]) for e in stuck.open[:20]],
+        "open_then_total": len(stuck.open),
+        "minimal": core is not None and core.minimal,
+    }
+    if core is None:
+        sources = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
+        sources += _last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1)
+        return history.violation("no-linearization", text, operation, a.operation[sources].tolist(), (), facts)
+    facts |= {
+        "core": [history.event(a.operation[e]) for e in core.entries],
+        "states_before": [values.text(s) for s in core.states[:20]],
+        "states_before_total": len(core.states),
+        "completed_before": core.completed,
+        "relaxed": len(core.relaxed),
+    }
+    shown = core.entries[-MAX_SHOWN:]
+    if len(shown) == 1 and a.calls is None:  # The earlier state contradicts it, so show the last writes of that state.
+        shown = (*_last_writes(subhistories, list(stuck.values[:4]), stuck.entry, 1), *shown)
+    return history.violation(
+        "no-linearization", text, operation, a.operation[list(shown)].tolist(), _ties(subhistories, shown), facts
+    )
+
+
+def _ties(subhistories: Subhistories, shown: tuple[int, ...]) -> list[Tie]:
+    """The edges among a core's operations: program order, and real time from each one's nearest predecessors."""
+    a, of, ties = subhistories.actions, subhistories.actions.operation, list[Tie]()
+    for later in shown:
+        before = [e for e in shown if a.end[e] < a.start[later]]
+        latest = max((a.start[e] for e in before), default=0)
+        ties += [(of[e], of[later], BEFORE) for e in before if a.end[e] >= latest]
+    if subhistories.program is not None:
+        calls = sorted((tuple(subhistories.program[e].tolist()), e) for e in shown if subhistories.program[e, 0] >= 0)
+        pairs = itertools.pairwise(calls)
+        ties += [(of[one], of[other], SAME_PROCESS) for (x, one), (y, other) in pairs if x[0] == y[0]]
+    return ties
+
+
+def _last_writes(subhistories: Subhistories, codes: list[int], entry: int, count: int) -> list[int]:
+    """For each value, its last writes to the key that began before the entry completed."""
+    a, key = subhistories.actions, subhistories.key
+    writes: list[int] = []
+    for code in codes:
+        places = np.flatnonzero((a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry]))
+        writes += places[order_by(a.start[places])][-count:].tolist()
+    return writes

@@ -1,0 +1,219 @@
+"""Splits a history into one subhistory for each object.
+
+Linearizability is local: a history is linearizable if every subhistory is (Herlihy and Wing, 1990). An *entry* is an
+    index into the arrays of `Subhistories.actions`, and a *key* is the number of an object.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import listed
+from tracekit.consistency.history import History
+from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
+from tracekit.history.operations import NEVER, Outcome
+
+
+@immutable
+class Subhistories:
+    """The operations of a history, labelled with the object that each acts on.
+
+    Attributes
+    ----------
+    actions: what the operations do, one entry each.
+    key: int64, shape (k,): the key of each entry, in 0..len(names)-1.
+    names: for each key, its value in the column `key`, or None if that is absent.
+    initial: int64, shape (keys,): the code of each object's initial state.
+    program: int64, shape (k, 2): each operation's client (-1 if its program order is unknown) and its position in that
+        order. It is set only if the clocks do not imply program order.
+    """
+
+    history: History
+    actions: Actions
+    key: Int64
+    names: list[Any]
+    initial: Int64
+    program: Int64 | None = None
+
+    def __len__(self) -> int:
+        return len(self.names)
+
+    @property
+    def calls(self) -> Calls:
+        """The calls. Only models with a step function have them."""
+        assert self.actions.calls is not None, "containers are models with step functions"
+        return self.actions.calls
+
+    @property
+    def sizes(self) -> Int64:
+        """Shape (keys,): the number of operations on each key."""
+        return np.bincount(self.key, minlength=len(self))
+
+    def name(self, key: int) -> str:
+        """The object's name in a sentence: ``key k7`` or ``the register``."""
+        return self.history.key_name(key)
+
+    def listed(self, keys: Iterable[int]) -> str:
+        """Names some keys: ``a, b and 3 more``."""
+        names = [self.name(key) for key in keys]
+        return listed(names if len(names) <= 5 else [*names[:4], f"{len(names) - 4} more"])
+
+    def having(self, chosen: Any) -> Bool:
+        """Shape (keys,): which keys have any of the chosen entries."""
+        keys = np.zeros(len(self), np.bool_)
+        keys[self.key[chosen]] = True
+        return keys
+
+
+def split_by_key(history: History) -> Subhistories:
+    """Splits a history by key. O(m log m) at worst."""
+    actions, (key, names) = history.actions, history.keys
+    subhistories = Subhistories(history, actions, key[actions.operation], names, np.full(len(names), actions.initial))
+    any_initial = history.choice is not None and history.choice.initial == "any" and actions.calls is None
+    return (
+        replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))
+        if any_initial
+        else subhistories
+    )
+
+
+def infer_initial_values(subhistories: Subhistories) -> Int64:
+    """Shape (keys,): the value that each register must have held at first, because it was read before any write of it.
+
+    The code is `ANY` if every value that was read may have been written earlier. If several values qualify, the first
+    one read wins. The value of a failed write never qualifies. O(n log n).
+    """
+    a, key, operations = subhistories.actions, subhistories.key, subhistories.history.operations
+    size, skew = len(a.values) + 1, subhistories.history.skew
+    writes = np.flatnonzero((a.effect != ANY) & (a.effect != a.equals))  # A cas from 2 to 2 does not explain a 2.
+    # Find the earliest write of each key and value. An append can produce any value, so it gets the last code.
+    pair = key[writes] * size + np.where(a.effect == COMPUTED, size - 1, a.effect)[writes]
+    order = order_by(pair, a.start[writes])
+    pairs, first = np.unique(pair[order], return_index=True)
+    reads = np.flatnonzero((a.equals != ANY) & (a.or_equals == ANY) & (a.end != NEVER))
+    unseen, never = np.ones((2, len(reads)), np.bool_)
+    for value in (a.equals[reads], size - 1) if len(pairs) else ():
+        place = np.minimum(np.searchsorted(pairs, key[reads] * size + value), len(pairs) - 1)
+        write = writes[order[first[place]]]
+        one, other = a.operation[reads], a.operation[write]
+        later = (operations.process[one] == operations.process[other]) & (
+            operations.completion[one] < operations.row[other]
+        )
+        if skew is not None:
+            later |= a.end[reads] + skew < a.start[write]
+        unwritten = pairs[place] != key[reads] * size + value
+        unseen, never = unseen & (later | unwritten), never & unwritten
+    unseen &= ~expect_failed_writes(subhistories)[reads]
+    # A value that was never written is better evidence than one written later, since clocks may be wrong.
+    proofs, initial = np.flatnonzero(unseen), np.full(len(subhistories), ANY)
+    proofs = reads[proofs[order_by(never[proofs], -a.end[reads[proofs]])]]
+    initial[key[proofs]] = a.equals[proofs]
+    # These operations may have written anything.
+    unexplained = unique(subhistories.history.keys[0][np.concatenate([a.malformed, a.lost])])
+    initial[unexplained if None not in [subhistories.names[key] for key in unexplained.tolist()] else slice(None)] = ANY
+    return initial
+
+
+def expect_failed_writes(subhistories: Subhistories) -> Bool:
+    """Shape (k,): operations that expect a value which a failed write tried to store in their register."""
+    a, operations, size = subhistories.actions, subhistories.history.operations, len(subhistories.actions.values) + 1
+    assert a.given is not None, "registers are guarded assignments"
+    failed = operations.outcome == Outcome.FAIL
+    pairs = subhistories.history.keys[0][failed] * size + a.given[failed]
+    expects_failed_write: Bool = (a.equals != ABSENT) & isin(subhistories.key * size + a.equals, pairs)
+    return expects_failed_write
+
+
+def first_update_times(subhistories: Subhistories) -> Int64:
+    """Shape (keys,): when the first update of each key completed, or `NEVER`."""
+    ended, change = np.full(len(subhistories), NEVER), subhistories.actions.effect != ANY
+    np.minimum.at(ended, subhistories.key[change], subhistories.actions.end[change])
+    return ended
+
+
+def assume_initial_values(subhistories: Subhistories, initial: Int64, keys: Sequence[int]) -> Statement:
+    """The assumption about the initial value of some keys, if the first reads of all keys agree on one.
+
+    Otherwise it returns the reason why the initial values are unknown; the code tells which it is.
+    initial: shape (keys,), from `infer_initial_values`.
+    """
+    a, key, name = subhistories.actions, subhistories.key, subhistories.history.model.name
+    if a.calls is None and len(values := unique(initial[keys])) == 1 and values[0] != ABSENT:
+        first = (a.equals == initial[key]) & (a.start <= first_update_times(subhistories)[key])
+        if isin(keys, key[first]).all() and not ((a.equals == ABSENT) & ~isin(key, keys)).any():
+            value = a.values.text(int(values[0]))
+            text = f"initial value: {value} (as first read; --model {name}:initial=VALUE says another)"
+            return Statement(Assumed.INITIAL_VALUE, text)
+    return initial_value_unknown(subhistories, keys)
+
+
+def initial_value_unknown(subhistories: Subhistories, keys: Sequence[int]) -> Statement:
+    """The reason for UNKNOWN when the verdict depends on the initial values of some keys."""
+    name = subhistories.history.model.name
+    why = f"nothing says how {subhistories.listed(keys)} began, and what was read first may have been there"
+    return Statement(Why.UNDECLARED, f"{why}: say it with --model {name}:initial=VALUE, or initial=any")
+
+
+def without_unobserved(subhistories: Subhistories) -> Subhistories:
+    """Drops writes that never completed and whose value no operation on the key expects.
+
+    Such a write need not have happened. Removing it from a linearization leaves the rest legal, because nothing saw its
+    value before the next write. This does not hold if an operation requires the value to *differ* from another, or
+    appends to it, so those keys are left alone.
+    """
+    a, key = subhistories.actions, subhistories.key
+    open_write = (a.end == NEVER) & (a.effect >= 0) & (a.equals == ANY)
+    if not open_write.any():
+        return subhistories
+    delicate = subhistories.having((a.differs != ANY) | (a.effect == COMPUTED))
+    size = max(len(a.values), 1)
+    looking, either = a.equals != ANY, a.or_equals != ANY
+    wanted = unique(np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]]))
+    unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
+    return select_entries(subhistories, ~unread)
+
+
+def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
+    """Drops every expectation of a value that no recorded operation wrote. Use it if the recording started late."""
+    a, key = subhistories.actions, subhistories.key
+    size = max(len(a.values), 1)
+    written = unique((key * size + a.effect)[a.effect >= 0])
+    unexplained = (a.equals != ANY) & ~isin(key * size + a.equals, written)
+    unexplained &= (a.or_equals == ANY) | ~isin(key * size + a.or_equals, written)
+    relaxed = replace(a, equals=np.where(unexplained, ANY, a.equals), or_equals=np.where(unexplained, ANY, a.or_equals))
+    return select_entries(replace(subhistories, actions=relaxed), ~(unexplained & (a.effect == ANY)))
+
+
+def single_key(subhistories: Subhistories, key: int) -> Subhistories:
+    """The subhistory of one key, which becomes key 0."""
+    part = select_entries(subhistories, subhistories.key == key)
+    initial = subhistories.initial[key : key + 1]
+    return replace(part, key=np.zeros(len(part.key), np.int64), names=[subhistories.names[key]], initial=initial)
+
+
+def of_keys(subhistories: Subhistories, chosen: Bool) -> Subhistories:
+    """The subhistories of the chosen keys, which keep their numbers."""
+    return select_entries(subhistories, chosen[subhistories.key])
+
+
+def select_entries(subhistories: Subhistories, kept: Bool | Int64) -> Subhistories:
+    """The operations chosen by a mask or by entries. Keys keep their numbers."""
+    if kept.dtype == np.bool_ and kept.all():
+        return subhistories  # Copying nine columns of a million operations costs as much as judging them.
+    a = subhistories.actions
+    calls = a.calls and replace(
+        a.calls, function=a.calls.function[kept], given=a.calls.given[kept], answered=a.calls.answered[kept]
+    )
+    fields = {
+        name: getattr(a, name)[kept]
+        for name in ("operation", "equals", "or_equals", "differs", "effect", "argument", "start", "end")
+    }
+    program = None if subhistories.program is None else subhistories.program[kept]
+    return replace(subhistories, actions=replace(a, calls=calls, **fields), key=subhistories.key[kept], program=program)
