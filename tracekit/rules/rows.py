@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.statements import Statement
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules import witness
@@ -38,7 +39,7 @@ class RowView:
         """The name of the process at which an event happened."""
         return self.trace.processes[int(self.trace.process[at])]
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Why the values of these fields cannot be used. A family overrides this."""
         return ()
 

@@ -15,6 +15,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, plural
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -36,7 +37,7 @@ class View(Protocol):
     def event(self, at: int) -> str:
         """The public name of the event at a position."""
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Why the values of these fields cannot be used."""
 
 
@@ -68,17 +69,17 @@ class Finding:
     describe: Callable[[Any], Violation] | None = None
     certain: Callable[[], Sequence[Any]] = tuple
     undecided: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
-    why: str = ""
-    reasons: tuple[str, ...] = ()
-    doubt: str = ""
-    rests_on: tuple[str, ...] = ()
+    why: Statement | None = None
+    reasons: tuple[Statement, ...] = ()
+    doubt: Statement | None = None
+    rests_on: tuple[Statement, ...] = ()
     method: str = ""
     unit: str = ""
     by_unit: Mapping[str, int] = field(default_factory=dict)
     facts: Mapping[str, Any] = field(default_factory=dict)
     remark: str = ""
     certificate: Any = None
-    broken_assumptions: tuple[str, ...] = ()
+    broken_assumptions: tuple[Statement, ...] = ()
     suspected: tuple[Violation, ...] = ()
 
 
@@ -86,7 +87,7 @@ def every(
     cases: Facts,
     answers: Answers,
     describe: Callable[[int], Violation],
-    why: str = "",
+    why: Statement | None = None,
     *,
     certain: Bool | None = None,
     examined: int | None = None,
@@ -113,7 +114,11 @@ def every(
 
 
 def never(
-    cases: Facts, describe: Callable[[int], Violation], explained: Bool | bool = False, why: str = "", **more: Any
+    cases: Facts,
+    describe: Callable[[int], Violation],
+    explained: Bool | bool = False,
+    why: Statement | None = None,
+    **more: Any,
 ) -> Finding:
     """The rule that none of these cases may occur.
 
@@ -225,16 +230,16 @@ def _allow_for_gaps(
     gaps = execution.derive(Gaps)
     skipped = gaps.skipped(matters)
     if not len(finding.broken):
-        doubts = (f"{skipped}: they may belong to {domain}" if skipped else "", finding.doubt)
+        doubts = (skipped and skipped.reworded(f"{skipped}: they may belong to {domain}"), finding.doubt)
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
-    missing = "" if allows_for_missing else skipped or finding.doubt or gaps.in_seq()
+    missing = None if allows_for_missing else skipped or finding.doubt or gaps.in_seq()
     if not missing or finding.describe is None:
         return finding
     certain = finding.certain()
     if len(certain):
         return replace(finding, broken=certain)
     suspected = finding.describe(finding.broken[0])
-    why = f"{suspected.summary} But {missing}, which may explain it."
+    why = missing.reworded(f"{suspected.summary} But {missing}, which may explain it.")
     return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
 
 
@@ -262,8 +267,9 @@ def _result(
     )
 
 
-def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[str, ...]:
+def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statement, ...]:
     if not len(finding.undecided):
         return ()
     cases = f"{len(finding.undecided)} of {count(finding.examined + len(finding.undecided), unit)}"
-    return (f"{cases} cannot be judged, as at {view.event(int(finding.undecided[0]))}: {finding.why}",)
+    why = finding.why or Statement(Why.EVENTS_MISSING, "")
+    return (why.reworded(f"{cases} cannot be judged, as at {view.event(int(finding.undecided[0]))}: {why}"),)

@@ -306,7 +306,7 @@ class Timeline:
             return Statement(Why.NOT_SETTLED, sentence)
         return None
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Why the values of these fields cannot be used, so that the check cannot hold. A family overrides this."""
         return ()
 
@@ -340,17 +340,19 @@ class Timeline:
         facts: Mapping[str, Any],
         damage: str = "",
         rivals: Iterable[int | np.integer[Any]] = (),
+        draw: Callable[[Sequence[int], Mapping[str, Any]], Mapping[str, Any] | None] | None = None,
     ) -> Violation:
         """Builds a violation from the position and description of each event. The rule was broken at the last one.
 
         rivals: the positions of events that contradict each other, if the rule does not say which one is wrong.
+        draw: replaces `picture`, for a family whose picture needs more than its timeline.
         """
         events = list(events)
         positions = {self.event(at): int(at) for at, _ in events}
         rows = [(int(self.rows[at]), text) for at, text in events]
         summary, damage = (with_subjects(text, self.codes) for text in (summary, damage))
         violation = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
-        picture = self.picture([positions[event.event] for event in violation.events], facts)
+        picture = (draw or self.picture)([positions[event.event] for event in violation.events], facts)
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
         return replace(violation, moment=picture, rivals=others)
 
