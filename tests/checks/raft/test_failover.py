@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.examples import found, recording
-from tracekit.checks.failover import NOTICEABLE_NS, UNUSUAL, outages
+from tracekit.checks.failover import MIN_OUTAGE_NS, OUTAGE_FACTOR, outages
 from tracekit.execution import Execution
 
 CALL = st.tuples(st.integers(0, 5000), st.sampled_from([1, 1, 2, 900]), st.sampled_from(["ok", "ok", "fail", "info"]))
@@ -24,7 +24,7 @@ def test_outages(drawn: list[tuple[int, int, str]]) -> None:
     text = "".join(
         f"c{begin} invoke f=read time_ns={begin}\nc{begin} {how} f=read time_ns={end}\n" for begin, end, how in calls
     )
-    least = max(NOTICEABLE_NS, UNUSUAL * median(end - begin for begin, end, how in calls if how == "ok"))
+    least = max(MIN_OUTAGE_NS, OUTAGE_FACTOR * median(end - begin for begin, end, how in calls if how == "ok"))
     lengths = []
     for start, stop in pairwise([-1, *sorted(end for _, end, how in calls if how == "ok"), 10**12]):
         trying = [t for b, e, _ in calls if b < stop and e > start for t in (max(b, start), min(e, stop))]

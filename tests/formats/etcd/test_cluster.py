@@ -15,7 +15,7 @@ from benchmarks.etcd import Record, entry, frames, state
 from tests.docs.test_docs import shell
 from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, written
 from tracekit.analysis import analyze
-from tracekit.checks.raft.state import Raft
+from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.inputs.grouping import group_into_runs
 from tracekit.inputs.reading import read_trace

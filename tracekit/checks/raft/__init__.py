@@ -1,5 +1,6 @@
 """Raft (Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version, 2014).
 
-`rules` has the rules in the paper's order, and is to be read beside it. They ask `state` (every process's term, role,
-vote and commit index after every event), `logs` (its log) and `members` (who votes); `damage` says what came of it.
+Start with `rules`, which follows the paper's order. The other modules build on each other: `state` has each server's
+term, role, vote and commit index after every event, and `logs` has its log. `members`, `votes` and `snapshots` read
+those two, and `view` puts them all together. `damage` and `picture` help to explain a violation.
 """

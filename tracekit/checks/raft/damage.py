@@ -1,4 +1,4 @@
-"""What came, or may still come, of an entry that was committed against the rules."""
+"""The consequences, actual or possible, of committing an entry against the rules."""
 
 from __future__ import annotations
 
@@ -7,18 +7,21 @@ import numpy as np
 from tracekit.base.arrays import isin
 from tracekit.base.words import listed
 from tracekit.checks.raft.logs import SHORT
-from tracekit.checks.raft.state import Raft
+from tracekit.checks.raft.view import Raft
 from tracekit.kernels.raft import DEPTH, TERM
 from tracekit.rules.answers import NO, YES
 
 
 def damage_of(raft: Raft, at: int, entry: int) -> str:
-    """First what is visible: a leader of a later term lacks the entry, or it was removed again somewhere. Else what the
-    state at the commit allows: a process whose log would win an election and lacks the entry."""
-    return _visible(raft, at, entry) or _possible(raft, at, entry)
+    """Describes the consequence of the commit at `at`.
+
+    Actual damage comes first: a later leader lacks the entry, or a server removed it. Otherwise this looks for a server
+        that lacked the entry at the time of the commit and could still have won an election.
+    """
+    return _actual_damage(raft, at, entry) or _possible_damage(raft, at, entry)
 
 
-def _visible(raft: Raft, at: int, entry: int) -> str:
+def _actual_damage(raft: Raft, at: int, entry: int) -> str:
     logs, index = raft.logs, int(raft.logs.nodes[entry, DEPTH])
     later = raft.leaders[raft.leaders.term > raft.term[at]].by("term")
     held = logs.entries(later.at, index)
@@ -37,9 +40,9 @@ def _visible(raft: Raft, at: int, entry: int) -> str:
     return ""
 
 
-def _possible(raft: Raft, at: int, entry: int) -> str:
+def _possible_damage(raft: Raft, at: int, entry: int) -> str:
     logs, index, group = raft.logs, int(raft.logs.nodes[entry, DEPTH]), raft.voters.at(at)
-    until, starts = raft.past.until(np.array([at]))[0], raft.execution.program_order.starts
+    until, starts = raft.logs.past.until(np.array([at]))[0], raft.execution.program_order.starts
     seen = {v: int(until[v] - 1) for v in group.members if v < len(until) and until[v] > starts[v]}
     last = {v: (int(logs.last_term[p]), int(logs.last_index[p])) for v, p in seen.items()}
     last = {v: end for v, end in last.items() if min(end) >= 0}

@@ -1,14 +1,19 @@
-"""Every process's log after every event, from the recorded changes: one tree of entries, in which a log is a node."""
+"""Rebuilds every server's log after every event from the recorded changes.
+
+All logs share one tree of entries. A log is the path from the root to its last entry.
+"""
 
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement
+from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders, ServerStates
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.raft import (
     AGREES,
@@ -31,33 +36,29 @@ from tracekit.kernels.raft import (
 )  # fmt: skip
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, equal, unless
 from tracekit.rules.facts import Facts
+from tracekit.rules.past import Past
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
-if TYPE_CHECKING:
-    from tracekit.checks.raft.state import Commits, Leaders, Raft
-
-FARTHEST = 1 << 60
-"""Indexes from here on are taken for this one, and the whole log is then unknown: they are mistakes of a recorder."""
-FARTHEST_MATCH = 1 << 36
-"""The same for what followers acknowledge."""
-BLOCK = 4_000_000
-"""Cells of (commits x processes) that are looked at together; bounds memory."""
-ENTRIES_CAME = ("raft.append_entries", "raft.install_snapshot")
-"""Messages that change the log of their receiver."""
+MAX_INDEX = 1 << 60
+"""Larger indexes are a recorder's mistake. They are clamped to this one, which makes the whole log unknown."""
+MAX_MATCH_INDEX = 1 << 36
+"""The same limit for the indexes that followers acknowledge."""
+CELLS_PER_BLOCK = 4_000_000
+"""How many (commit, process) pairs are examined at once. This bounds memory."""
 SHORT = -2
-"""Instead of an entry: the log ends before the index."""
+"""Returned instead of an entry if the log ends before the index."""
 
 
 @immutable
 class Changes(Facts):
-    """Where logs changed.
+    """Events at which a log changed.
 
     Attributes
     ----------
     listed: how many entries the event lists.
-    replaced: the lowest index of an entry that was removed or replaced by another; 0: none.
-    agrees: whether the log before was as it had been recorded: 1, -1: certainly not, 0: it may have been.
+    replaced: the lowest index at which an entry was removed or replaced; 0 if none was.
+    agrees: whether the log before the change was as rebuilt: 1 for yes, -1 for no, 0 for maybe.
     """
 
     listed: Int64
@@ -67,30 +68,32 @@ class Changes(Facts):
 
 @immutable
 class Entries(Facts):
-    """Entries that some log had, where each was first written.
+    """Every entry that some log held, at the event that first wrote it.
 
     Attributes
     ----------
-    behind: the term of the entry before it, 0 for the first; inner: whether the same event wrote that as well.
+    previous_term: the term of the preceding entry; 0 for the first entry.
+    inner: whether the same event also wrote the preceding entry.
     """
 
     entry: Int64
     index: Int64
     term: Int64
     command: Int64
-    behind: Int64
+    previous_term: Int64
     inner: Bool
 
 
 @immutable
 class Committed(Facts):
-    """Where more of a log, or another log, became known to be committed.
+    """Events at which a process learned that more of its log, or a different log, is committed.
 
     Attributes
     ----------
-    entry: up to which the log is committed. floor: the first index known of that log.
-    since: the first index whose entry was not known to be committed before.
-    term: the highest that the process may have reached.
+    entry: the last committed entry.
+    floor: the first recorded index of that log.
+    since: the first index that was not known to be committed before.
+    term: the highest term that the process may have reached.
     """
 
     entry: Int64
@@ -100,30 +103,38 @@ class Committed(Facts):
 
 
 @immutable
-class Applied(Facts):
-    """Entries applied to the state machine, or known to be committed (then with the `entry` of the logs)."""
+class Commits(Facts):
+    """Events at which a leader raises its commit index by counting replicas.
+
+    What it learned before it won the election is not included.
+
+    Attributes
+    ----------
+    entry: the entry at the new commit index; see `Logs.entries`.
+    """
 
     index: Int64
     term: Int64
-    command: Int64
     entry: Int64
 
 
 class Logs:
-    """Entries are nodes of the tree (``kernels/raft.py``); -1: not recorded.
+    """The logs of all servers. An entry is a node of the tree in ``kernels/raft.py``, or -1 if it is not recorded.
 
     Attributes
     ----------
-    changes: where logs changed. spans: what each change is, as the kernel reads it.
-    configurations: for each entry listed the code of its raft.entry_configurations; -1: none.
-    log, floor: by place the last entry of the log (0: it is empty), and the first index of it that is recorded.
+    changes: the events at which logs changed.
+    spans: each change in the form that the kernel reads.
+    configurations: for each listed entry, the code of its raft.entry_configurations; -1 if it has none.
+    log: by position, the last entry of the log; 0 if it is empty.
+    floor: by position, the first index of the log that is recorded.
     """
 
-    def __init__(self, raft: Raft) -> None:
+    def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
         self.loops = kernels("raft", work=len(raft.rows))
-        at, self.spans, entries, self.configurations = self._written()
-        self.nodes, states = self._tree(raft.process[at], self.spans, entries)
+        at, self.spans, entries, self.configurations = self._read_changes()
+        self.nodes, states = self._build_tree(raft.process[at], self.spans, entries)
         self.changes = Changes(at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES)))
         log, floor = np.full(len(raft.rows), -1), np.ones(len(raft.rows), np.int64)
         self.changed = np.zeros(len(raft.rows), np.bool_)
@@ -133,26 +144,26 @@ class Logs:
     # Entries
 
     def entries(self, at: Any, index: Any) -> Int64:
-        """The entries at given indexes of the logs after given events; `SHORT`: not there."""
+        """The entry at each index of the log after each event; `SHORT` if the log ends before it."""
         at, index = np.broadcast_arrays(np.atleast_1d(at), np.atleast_1d(index).astype(np.int64))
         out = np.empty(len(at), np.int64)
         self.loops.entries_at(self.nodes, self.log[at], self.floor[at], index.copy(), out)
         return out
 
     def index_of(self, entries: Int64) -> Int64:
-        """Their indexes; 0 for an empty log, -1 unknown."""
+        """The indexes of entries; 0 for an empty log, -1 if unknown."""
         return np.where(entries >= 0, self.nodes[np.maximum(entries, 0), DEPTH], -1)
 
     def term_of(self, entries: Int64) -> Int64:
-        """Their terms; -1 unknown."""
+        """The terms of entries; -1 if unknown."""
         return np.where(entries >= 0, np.maximum(self.nodes[np.maximum(entries, 0), TERM], -1), -1)
 
     def writer(self, entry: Any) -> Any:
-        """The place of the change that first wrote an entry."""
+        """The position of the change that first wrote an entry."""
         return self.changes.at[self.nodes[entry, CHANGE]]
 
     def stored(self, entry: int, process: int | None = None) -> list[int]:
-        """For each process, or for one, the place where its log first held that entry. O(changes); for witnesses."""
+        """Where each process, or just one, first stored the entry. O(changes), so use it only for witnesses."""
         if entry < 0:
             return []
         index, term = self.nodes[entry, DEPTH], self.nodes[entry, TERM]
@@ -161,7 +172,10 @@ class Logs:
         return [int(p) for p in at[first if process is None else first[holders == process]]]
 
     def rewritten(self, at: int, index: int) -> tuple[int, str, str]:
-        """What a change did to an entry: the old one (-1: not recorded) and the new one in words (empty: removed)."""
+        """What a change did at an index: the old entry (-1 if unknown), its description, and that of the new entry.
+
+        The last is empty if the entry was removed.
+        """
         old, new = self.entries([at - 1, at], index).tolist()
         return old, self.text(old) if old >= 0 else f"entry {index}", self.text(new) if new >= 0 else ""
 
@@ -170,12 +184,12 @@ class Logs:
         return int(kernels("raft", work=0).ancestor(self.nodes, entry, index))
 
     def text(self, entry: int | np.integer[Any]) -> str:
-        """``entry 2 of term 2``."""
+        """Describes an entry: ``entry 2 of term 2``."""
         term = int(self.nodes[entry, TERM])
         return f"entry {int(self.nodes[entry, DEPTH])} of " + (f"term {term}" if term >= 0 else "an unknown term")
 
     def digest(self, entry: int | np.integer[Any]) -> str | None:
-        """The digest of an entry's command; None where it was not recorded."""
+        """The digest of an entry's command, or None if it is not recorded."""
         column, code = self.raft.trace.lists("raft.entry_digests"), int(self.nodes[entry, DIGEST])
         return column.items.text(code) if code >= 0 and column and isinstance(column.items, Column) else None
 
@@ -183,109 +197,117 @@ class Logs:
     def all(self) -> Entries:
         """Every entry that any log ever had."""
         parent, index, term = (self.nodes[:, part] for part in (PARENT, DEPTH, TERM))
-        behind = np.where(parent == ROOT, np.where(index == 1, 0, -1), self.term_of(parent))
+        previous_term = np.where(parent == ROOT, np.where(index == 1, 0, -1), self.term_of(parent))
         entry = np.flatnonzero((term >= 0) & (index > 0))
         command, inner = self.nodes[:, DIGEST], self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
-        return Entries(self.writer(entry), entry, index[entry], term[entry], command[entry], behind[entry], inner)
+        return Entries(
+            self.writer(entry), entry, index[entry], term[entry], command[entry], previous_term[entry], inner
+        )
 
-    # What was recorded of it
+    # How far the rebuilt logs can be trusted
 
     @cached_property
     def ends(self) -> tuple[Int64, Int64]:
-        """Index and term of the log's last entry, where an event records them or a process asks for votes; else -1."""
+        """The index and term of the last entry, where an event records them or requests votes; -1 elsewhere."""
         raft = self.raft
         asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
-        index, term = (np.minimum(raft.numbers(f"raft.last_{what}"), FARTHEST) for what in ("index", "term"))
+        index, term = (np.minimum(raft.numbers(f"raft.last_{what}"), MAX_INDEX) for what in ("index", "term"))
         says, of = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
         return np.where(asks, says, index), np.where(asks, of, term)
 
     @cached_property
-    def _deaf_from(self) -> Int64:
-        """Shape (names,): the place from which on a process may have been sent entries that it does not record."""
+    def _receipts_unrecorded_from(self) -> Int64:
+        """Shape (names,): the position from which a process may have received entries without recording them."""
         return np.minimum(
-            *(self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response") for name in ENTRIES_CAME)
+            *(self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response") for name in CARRY_ENTRIES)
         )
 
     @cached_property
-    def _blind_installs(self) -> Bool:
-        """Where a process receives a snapshot, and never records what one does to its log."""
+    def _unrecorded_installs(self) -> Bool:
+        """Receipts of snapshots at processes that never record what a snapshot does to their log."""
         raft = self.raft
         installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
-        blind: Bool = installs & ~raft.assumed_whole.records(raft.numbers("raft.snapshot_index") >= 1)[raft.process]
-        return blind
+        unrecorded: Bool = (
+            installs & ~raft.assumed_whole.records(raft.numbers("raft.snapshot_index") >= 1)[raft.process]
+        )
+        return unrecorded
 
     @cached_property
     def stale(self) -> Bool:
-        """By place, whether the process may have received entries without a record of it since an event last said what
-        its whole log is. Nobody sent it any while it campaigned in one term."""
-        raft, place = self.raft, np.arange(len(self.raft.rows))
+        """By position, whether unrecorded entries may have arrived since an event last stated the whole log.
+
+        A process receives no entries while it campaigns within one term.
+        """
+        raft, position = self.raft, np.arange(len(self.raft.rows))
         campaigns = raft.campaigns & (raft.before(raft.campaigns) == 1) & (raft.term == raft.before(raft.term))
-        exposed = (place >= self._deaf_from[raft.process]) & ~campaigns
-        exposed |= self._blind_installs
+        exposed = (position >= self._receipts_unrecorded_from[raft.process]) & ~campaigns
+        exposed |= self._unrecorded_installs
         whole = (np.minimum(*self.ends) >= 0) | (raft.numbers("raft.log_from") == 1)
-        last, known = (np.maximum.accumulate(np.where(which, place, -1)) for which in (exposed, whole))
+        last, known = (np.maximum.accumulate(np.where(which, position, -1)) for which in (exposed, whole))
         stale: Bool = (last > known) & (last >= raft.begin)
         return stale
 
     @cached_property
     def _records(self) -> Bool:
-        """By place, whether the process records its log: only then it means something that it records no change."""
+        """By position, whether the process records log changes. Only then does a lack of them mean anything."""
         return self.raft.assumed_whole.records(self.raft.numbers("raft.log_from") >= 1)[self.raft.process]
 
     @cached_property
-    def _next_word(self) -> Int64:
-        """By place, what the next event that says anything of the log says of the one before: 1: it is as rebuilt, -1:
-        certainly not, 0: nothing. Where events lack entries that were committed or applied, they say so themselves."""
-        raft, count, said = self.raft, len(self.log), np.full(len(self.log), -2)
-        said[self.ends[0] >= 0] = 1
-        said[self.changes.at] = self.changes.agrees
+    def _next_confirmation(self) -> Int64:
+        """By position, whether the next event that mentions the log confirms it as rebuilt: 1 yes, -1 no, 0 silent.
+
+        An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
+        """
+        raft, count, confirms = self.raft, len(self.log), np.full(len(self.log), -2)
+        confirms[self.ends[0] >= 0] = 1
+        confirms[self.changes.at] = self.changes.agrees
         lacking = self._ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
-        # Entries that are just arriving, at an event that says where the stored log ends, were not there before.
-        arriving = raft.named(*ENTRIES_CAME) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
-        said[lacking & ~arriving] = -1
-        following = np.append(np.where(said > -2, np.arange(count), count), count)[::-1]
+        # Entries that arrive at an event which states the end of the stored log were not there before.
+        arriving = raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
+        confirms[lacking & ~arriving] = -1
+        following = np.append(np.where(confirms > -2, np.arange(count), count), count)[::-1]
         at = np.minimum.accumulate(following)[::-1][1:]
         there = np.minimum(at, count - 1)
-        word = np.where((at < count) & (raft.process[there] == raft.process), said[there], 0)
-        return np.where(raft.carry_forward(lacking.astype(np.int64), lacking | self.changed) > 0, -1, word)
+        confirmation = np.where((at < count) & (raft.process[there] == raft.process), confirms[there], 0)
+        return np.where(raft.carry_forward(lacking.astype(np.int64), lacking | self.changed) > 0, -1, confirmation)
 
     @cached_property
     def sure(self) -> Bool:
-        """By place, whether the log was as rebuilt: only there it means something that it lacks an entry."""
-        sure: Bool = (self._next_word > 0) | ((self._next_word == 0) & self._records & ~self.stale)
+        """By position, whether the log was as rebuilt. Only then does a missing entry mean anything."""
+        sure: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~self.stale)
         return sure
 
     @cached_property
     def settled(self) -> Bool:
-        """By place, whether it also stayed so until the process's next event, or its end."""
-        deaf = (self._deaf_from <= len(self.log))[self.raft.process]
-        stale = np.where(np.append(self.raft.first[1:], True), deaf, np.append(self.stale[1:], True))
-        settled: Bool = (self._next_word > 0) | ((self._next_word == 0) & self._records & ~stale)
+        """By position, whether the log also stayed as rebuilt until the process's next event, or its end."""
+        unrecorded = (self._receipts_unrecorded_from <= len(self.log))[self.raft.process]
+        stale = np.where(np.append(self.raft.first[1:], True), unrecorded, np.append(self.stale[1:], True))
+        settled: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~stale)
         return settled
 
     def kept(self, at: Int64) -> Bool:
-        """Whether logs were as rebuilt before some changes of them, and after."""
+        """Whether the log was as rebuilt both before and after each of these changes."""
         return self.sure[at - 1] & self.sure[at]
 
     # The end of each log
 
     @cached_property
     def ends_there(self) -> Bool:
-        """By place, whether `last_index` and `last_term` are those of the log."""
+        """By position, whether `last_index` and `last_term` can be trusted."""
         there: Bool = (np.minimum(*self.ends) >= 0) | self.changed | self.sure
         return there
 
     @cached_property
     def last_index(self) -> Int64:
-        """As recorded, else as rebuilt; -1 unknown."""
+        """The index of the last entry as recorded, else as rebuilt; -1 if unknown."""
         recorded = self.ends[0]
         known = (recorded >= 0) | self.changed
         return self.raft.carry_forward(np.where(recorded >= 0, recorded, self.index_of(self.log)), known)
 
     @cached_property
     def last_term(self) -> Int64:
-        """0 for the empty log; -1 unknown."""
+        """The term of the last entry; 0 for an empty log, -1 if unknown."""
         recorded, index = self.ends[1], self.last_index
         rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
         known = (recorded >= 0) | self.changed | (index != self.raft.before(index))
@@ -293,41 +315,54 @@ class Logs:
 
     @cached_property
     def still_leads(self) -> Bool:
-        """As the states say; but nobody leads a term with entries of a later one in its log: that it had stepped down
-        was not recorded."""
+        """`ServerStates.still_leads`, except where an entry of a later term shows that the leader had stepped down."""
         return self.raft.still_leads & (self.last_term <= self.raft.term)
 
-    # What is committed
+    # Commits
 
     @cached_property
     def _ahead(self) -> Bool:
-        """Where a commit index rises to an entry that the log does not have yet, which no state of Raft shows."""
+        """Where the commit index rises past the end of the log, which cannot happen in Raft's own state."""
         commit = self.raft.commit
         rises = (commit > self.raft.before(commit)) & ~self.raft.restart
         return rises & (self.log >= 0) & (commit > self.index_of(self.log))
 
     @cached_property
     def lag(self) -> bool:
-        """Whether log changes are recorded late: so do programs that note them when they reach the disk. An entry at or
-        below the commit index may then still be an old one that the next change replaces; it counts from that on."""
+        """Whether log changes are recorded late, as by programs that log them when they reach the disk.
+
+        An entry at or below the commit index may then be an old one that the next change replaces, so a commit only
+        counts from that change on.
+        """
         return bool(self._ahead.any())
 
     @property
-    def rests_on(self) -> tuple[str, ...]:
-        """What a verdict about committed entries supposes."""
-        return (
-            "commit indexes run ahead of the recorded logs: a commit counts from the next log change on",
-        ) * self.lag
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumptions behind a verdict about committed entries."""
+        sentence = "commit indexes run ahead of the recorded logs: a commit counts from the next log change on"
+        return (Statement(Assumed.CONVENTION, sentence),) if self.lag else ()
+
+    @cached_property
+    def reached(self) -> Int64:
+        """The highest term that the process may have reached, judging by what it received and stored."""
+        return np.maximum(self.raft.highest_seen, self.last_term)
+
+    @cached_property
+    def commits(self) -> Commits:
+        """See `Commits`."""
+        before = self.raft.before(self.raft.commit)
+        at = np.flatnonzero(self.still_leads & (before >= 0) & (self.raft.commit > before))
+        return Commits(at, self.raft.commit[at], self.raft.term[at], self.entries(at, self.raft.commit[at]))
 
     @cached_property
     def committed(self) -> Committed:
         """See `Committed`."""
         raft, log, floor, replaced = self.raft, self.log, self.floor, np.zeros(len(self.log), np.int64)
         replaced[self.changes.at] = self.changes.replaced
-        if self._blind_installs.any():  # what is committed then may be the snapshot, not the entries that it replaced
+        if self._unrecorded_installs.any():  # What is committed may be the snapshot, not the entries that it replaced.
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
             log = np.where(
-                raft.carry_forward((~restated).astype(np.int64), self._blind_installs | restated) > 0, -1, log
+                raft.carry_forward((~restated).astype(np.int64), self._unrecorded_installs | restated) > 0, -1, log
             )
         if self.lag:
             following = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
@@ -340,29 +375,32 @@ class Logs:
         self.loops.entries_at(self.nodes, log[at], floor[at], reach[at], entry)
         cut = np.where(other_log & (replaced > 0), replaced - 1, before)
         since = np.maximum(np.minimum(before, cut) + 1, floor)
-        return Committed(at, entry, floor[at], since[at], raft.reached[at])[entry > 0]
+        return Committed(at, entry, floor[at], since[at], self.reached[at])[entry > 0]
 
     @cached_property
     def committed_entries(self) -> Applied:
-        """Each entry where a process came to know that it is committed."""
+        """Each entry, at the event where a process learned that it is committed."""
         known = self.committed
         room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
-        found = np.empty((int(room.sum()), 2), np.int64)
-        which, entry = found[: self.loops.newest_entries(self.nodes, known.entry, known.since, found)].T
+        pairs = np.empty((int(room.sum()), 2), np.int64)
+        which, entry = pairs[: self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)].T
         facts = Applied(
             known.at[which], self.nodes[entry, DEPTH], self.term_of(entry), self.nodes[entry, DIGEST], entry
         )  # fmt: skip
         return self.raft.in_file_order(facts)
 
     def heads(self) -> Committed:
-        """Committed logs of which none is a prefix of another."""
+        """The committed logs that are not a prefix of another."""
         known, heads = self.committed, np.empty((HEADS, 2), np.int64)
         count = self.loops.committed_heads(self.nodes, np.stack([known.entry, known.floor], axis=1), heads)
         return known[np.array([np.argmax(known.entry == entry) for entry in heads[: min(count, HEADS), 0]], np.int64)]
 
-    def lacking(self, leaders: Leaders, known: Committed) -> tuple[Int64, Int64, bool]:
-        """For each leader the lowest index at which its first log lacks what was committed in lower terms (0: none),
-        and a committed log that has it; and whether more logs diverged than were followed. Both by term."""
+    def first_missing(self, leaders: Leaders, known: Committed) -> tuple[Int64, Int64, bool]:
+        """Compares each leader's first log with what was committed in lower terms. Both must be sorted by term.
+
+        Returns the lowest index that each leader lacks (0 if none), a committed log that has it, and whether more logs
+        diverged than could be followed.
+        """
         out = np.zeros((len(leaders), 2), np.int64)
         full = self.loops.incomplete_leaders(
             self.nodes,
@@ -373,16 +411,31 @@ class Logs:
         )
         return out[:, 0], out[:, 1], bool(full)
 
-    # Copies
+    # Replication
+
+    @cached_property
+    def past(self) -> Past:
+        """The order of events, for rules about replicated entries."""
+        messages, length = self.raft.kind(Kind.SEND, Kind.RECEIVE), self.last_index
+        elections = self.raft.named(*(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES)))
+        copied = (length > np.maximum(self.raft.before(length), 0)) & ~self.raft.leads & ~self.raft.named("raft.init")
+        unrecorded = bool(messages.any() and elections[messages].all() and copied.any())
+        return Past(
+            self.raft,
+            self.raft.members,
+            {name: f"{name}_response" for name in CARRY_ENTRIES},
+            requests_unrecorded=unrecorded,
+        )
 
     def stored_before(self, commits: Commits) -> Answers:
-        """(commits, names): whether each process held the entry in the last state that is before the commit."""
+        """Shape (commits, names): whether each process held the entry in its last state before the commit."""
         raft, bounds = self.raft, self.raft.execution.program_order.starts
         starts, recorded = bounds[:-1], np.diff(bounds) > 0
         held = np.full((len(commits), len(raft.names)), MAYBE)
-        for part in np.array_split(np.arange(len(commits)), 1 + held.size // BLOCK):
-            until = raft.past.until(commits.at[part])
-            seen = np.maximum(until - starts, recorded)  # before its first event, a process was as that shows
+        for part in np.array_split(np.arange(len(commits)), 1 + held.size // CELLS_PER_BLOCK):
+            until = self.past.until(commits.at[part])
+            # Before its first event, a process had the state that this event shows.
+            seen = np.maximum(until - starts, recorded)
             out, entry, index = np.empty_like(seen), commits.entry[part], commits.index[part]
             self.loops.stored_by(self.nodes, entry, index, self.log, self.floor, starts, seen, out)
             out[(out == YES) & (until == starts)] = MAYBE
@@ -390,33 +443,33 @@ class Logs:
         held[commits.entry < 0] = MAYBE
         return held
 
-    def stored_ever(self, held: Answers, commits: Commits, doubtful: Bool) -> None:
-        """Adds what processes had stored before a commit and removed again. O(removals) for each doubtful commit."""
+    def add_removed_entries(self, held: Answers, commits: Commits, doubtful: Bool) -> None:
+        """Updates `held` with entries stored before a commit and removed again. O(removals) per doubtful commit."""
         removals = self.changes[self.changes.replaced > 0]
-        for case in np.flatnonzero(doubtful & (commits.index >= removals.replaced.min(initial=FARTHEST))):
+        for case in np.flatnonzero(doubtful & (commits.index >= removals.replaced.min(initial=MAX_INDEX))):
             cut = removals.at[removals.replaced <= commits.index[case]]
-            cut = cut[self.raft.past.includes(cut, commits.at[case])]
+            cut = cut[self.past.includes(cut, commits.at[case])]
             entry = self.entries(cut - 1, commits.index[case])
             had = equal(self.term_of(entry), self.term_of(commits.entry[[case]]))
             np.maximum.at(held[case], self.raft.process[cut], np.where(entry < 0, NO, had))
 
-    def acknowledged(self, held: Answers, commits: Commits, doubtful: Bool) -> Answers:
-        """What voters had told the leader to have stored, they may have; where their logs do not tell, they had."""
+    def add_acknowledgements(self, held: Answers, commits: Commits, doubtful: Bool) -> Answers:
+        """Raises `held` by one step, NO to MAYBE or MAYBE to YES, for voters that acknowledged the entry."""
         raft, cases = self.raft, np.flatnonzero(doubtful)
-        answers = raft.named(*(f"{name}_response" for name in ENTRIES_CAME)) & raft.kind(Kind.RECEIVE)
-        answers &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
-        reign = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # answers count within one term
-        for voter in unique(raft.peer[answers]) if len(cases) else ():
-            match = np.where(answers & (raft.peer == voter), raft.numbers("raft.message_index"), -1)
-            best = np.maximum.accumulate(reign * FARTHEST_MATCH + np.clip(match, -1, FARTHEST_MATCH - 2) + 1)
-            matched = best[commits.at[cases]] % FARTHEST_MATCH - 1 >= commits.index[cases]
+        responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(Kind.RECEIVE)
+        responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
+        term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # Responses count within one term.
+        for voter in unique(raft.peer[responses]) if len(cases) else ():
+            match = np.where(responses & (raft.peer == voter), raft.numbers("raft.message_index"), -1)
+            best = np.maximum.accumulate(term_run * MAX_MATCH_INDEX + np.clip(match, -1, MAX_MATCH_INDEX - 2) + 1)
+            matched = best[commits.at[cases]] % MAX_MATCH_INDEX - 1 >= commits.index[cases]
             held[cases, voter] = np.minimum(held[cases, voter] + matched, YES)
         return held
 
-    # Reading
+    # Building the tree
 
     def _new_ends(self, changed: Bool) -> tuple[Int64, Int64]:
-        """See `ends`; without those that say what the process's last such event did."""
+        """`ends`, without the events that only repeat the process's previous statement."""
         raft, (index, term) = self.raft, self.ends
         known = changed | (index >= 0)
         before = [raft.before(raft.carry_forward(np.where(changed, -2, end), known)) for end in (index, term)]
@@ -424,12 +477,14 @@ class Logs:
         again &= ~self.stale
         return np.where(again, -1, index), np.where(again, -1, term)
 
-    def _written(self) -> tuple[Int64, Int64, Int64, Int64]:
-        """Places of log changes; what each is and the entries written, see ``kernels/raft.py: log_tree``; which of
-        these are configurations."""
+    def _read_changes(self) -> tuple[Int64, Int64, Int64, Int64]:
+        """Reads the log changes in the form that ``log_tree`` in ``kernels/raft.py`` takes.
+
+        Returns their positions, the changes, the entries written, and the configuration code of each entry.
+        """
         raft = self.raft
         names = ("log_from", "log_known_from", "snapshot_index")
-        start, known, snapshot = (np.minimum(raft.numbers(f"raft.{name}"), FARTHEST) for name in names)
+        start, known, snapshot = (np.minimum(raft.numbers(f"raft.{name}"), MAX_INDEX) for name in names)
         lists = [raft.trace.lists(f"raft.entry_{what}") for what in ("terms", "digests", "configurations")]
         if lists[0] is None and lists[1] is None:
             start[:] = -1
@@ -442,7 +497,7 @@ class Logs:
         known[cut] = np.maximum(known[cut], start[cut])
         rows = raft.rows[at]
         lengths = [_lengths(column, rows) for column in lists]
-        counts = np.where((start[at] >= 0) & (start[at] < FARTHEST), np.maximum(lengths[0], lengths[1]), 0)
+        counts = np.where((start[at] >= 0) & (start[at] < MAX_INDEX), np.maximum(lengths[0], lengths[1]), 0)
         begin = np.cumsum(counts) - counts
         entries = np.full((3, int(counts.sum())), -1)
         for column, length, out in zip(lists, lengths, entries, strict=True):
@@ -451,9 +506,12 @@ class Logs:
         changes = [start[at], known[at], begin, counts, snapshot[at], term[at], last[at], last_term[at]]
         return at, np.stack(changes, axis=1), entries[:2].T.copy(), entries[2]
 
-    def _tree(self, process: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
-        """The nodes, and the state after each change. Where two entries have one index and term, a log that is said to
-        end there may be either's; it is then taken for none, and all is done again."""
+    def _build_tree(self, process: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
+        """Builds the nodes, and the state after each change.
+
+        If two entries share an index and a term, a log that is only known to end there could be either. It is then
+        matched with neither, and the tree is built again.
+        """
         capacity = 1 + len(entries) + 3 * len(changes)
         nodes, states = np.empty((capacity, 7), np.int64), np.empty((len(changes), 5), np.int64)
         while True:
@@ -477,7 +535,7 @@ def _lengths(lists: ListColumn | None, rows: Int64) -> Int64:
 
 
 def _copy_lists(lists: ListColumn | None, rows: Int64, counts: Int64, begin: Int64, out: Int64) -> None:
-    """Copies the members of each row's list to where the row's entries begin."""
+    """Copies the items of each row's list into `out`, starting at that row's `begin`."""
     if lists is None or not isinstance(lists.items, Column):
         return
     within = np.arange(int(counts.sum())) - np.repeat(np.cumsum(counts) - counts, counts)

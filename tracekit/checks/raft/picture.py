@@ -1,32 +1,33 @@
-"""What the picture of a Raft violation shows: every server's log, step by step of the story, or the votes of a term."""
+"""Pictures of Raft violations: every server's log at each step, or the votes of a term."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
-from tracekit.checks.raft.logs import FARTHEST, SHORT
+from tracekit.checks.raft.logs import MAX_INDEX, SHORT, Logs
+from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.raft.votes import Votes
 from tracekit.rules.table import Table
 
-if TYPE_CHECKING:
-    from tracekit.checks.raft.state import Raft
-
-BEFORE, BEHIND = 4, 3
-"""Entries shown on either side of the one in question."""
-SERVERS = 9
-"""Servers that have a row."""
-ELECTION = {"leaders", "candidates", "votes"}
-"""Facts that only a violation in an election has."""
+BEFORE, AFTER = 4, 3
+"""How many entries are shown before and after the one in question."""
+MAX_SERVERS = 9
+"""The most servers that are shown."""
+ELECTION_FACTS = {"leaders", "candidates", "votes"}
+"""Facts that only violations in an election have."""
 
 
-def votes_in(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """Who voted for whom in the term in question, and who led it; None unless the violation is about that."""
-    if not facts.keys() & ELECTION:
+def votes_in(
+    raft: ServerStates, votes: Votes, positions: Sequence[int], facts: Mapping[str, Any]
+) -> Mapping[str, Any] | None:
+    """Who voted for whom in the term, and who led it; None if the violation is not about an election."""
+    if not facts.keys() & ELECTION_FACTS:
         return None
-    table, term = Table(raft, places), facts["term"]
-    votes, leaders = raft.votes[raft.votes.term == term].by("voter"), raft.leaders[raft.leaders.term == term]
+    table, term = Table(raft, positions), facts["term"]
+    votes, leaders = votes[votes.term == term].by("voter"), raft.leaders[raft.leaders.term == term]
     for at, voter, candidate in zip(votes.at, votes.voter, votes.candidate, strict=True):
         table.add(at, raft.names[voter], "votes for", raft.names[candidate])
     for at in leaders.at:
@@ -34,31 +35,32 @@ def votes_in(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> Map
     return table.picture(f"The election of term {term}, as recorded")
 
 
-def logs_at(raft: Raft, places: Sequence[int], facts: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The logs as they were at each step; of servers of which no common clock tells, as far as the step knows of them.
+def logs_at(logs: Logs, positions: Sequence[int], facts: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The logs at each step. Without a common clock, another server's log is its last state in the step's past.
 
-    ``terms`` are those of the entries from ``first`` on: None where the log ends before, -1 where it is not known.
+    ``terms`` lists the term of each entry from index ``first`` on: None past the end of the log, -1 if unknown.
     """
+    raft = logs.raft
     servers = [int(p) for p in raft.members if p < len(raft.trace.processes)]
-    involved = {int(raft.process[at]) for at in places}
-    servers = sorted(sorted(servers, key=lambda p: p not in involved)[:SERVERS])
+    involved = {int(raft.process[at]) for at in positions}
+    servers = sorted(sorted(servers, key=lambda p: p not in involved)[:MAX_SERVERS])
     index = facts.get("index")
-    last = int(raft.logs.index_of(raft.logs.log[list(places)]).max(initial=0))
+    last = int(logs.index_of(logs.log[list(positions)]).max(initial=0))
     focus = int(index) if isinstance(index, int | np.integer) else last
-    if not servers or last <= 0 or focus >= FARTHEST:
+    if not servers or last <= 0 or focus >= MAX_INDEX:
         return None
     first = max(1, focus - BEFORE)
-    indexes = np.arange(first, focus + BEHIND + 1)
-    steps = [[_log(raft, p, _state(raft, at, p), indexes) for p in servers] for at in places]
-    logs = [log for step in steps for log in step]
-    longest = max(sum(term is not None for term in log["terms"]) for log in logs)
-    for log in logs:
+    indexes = np.arange(first, focus + AFTER + 1)
+    steps = [[_log(logs, p, _state(raft, at, p), indexes) for p in servers] for at in positions]
+    shown = [log for step in steps for log in step]
+    longest = max(sum(term is not None for term in log["terms"]) for log in shown)
+    for log in shown:
         log["terms"] = log["terms"][: max(1, longest)]
     return {"picture": "logs", "first": first, "index": None if index is None else focus, "steps": steps}
 
 
-def _state(raft: Raft, at: int, process: int) -> int:
-    """The place of the last event of a process at or before an event; -1: there is none."""
+def _state(raft: ServerStates, at: int, process: int) -> int:
+    """The position of a process's last event at or before the event `at`; -1 if there is none."""
     begin, end = raft.execution.program_order.starts[process : process + 2].tolist()
     if len(raft.time_rank):
         known = int(np.searchsorted(raft.time_rank[begin:end], raft.time_rank[at], side="right"))
@@ -67,12 +69,13 @@ def _state(raft: Raft, at: int, process: int) -> int:
     return begin + known - 1 if known else -1
 
 
-def _log(raft: Raft, process: int, at: int, indexes: np.ndarray[Any, Any]) -> dict[str, Any]:
+def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> dict[str, Any]:
+    raft = logs.raft
     name = raft.names[process]
     if at < 0:
         return {"process": name, "term": None, "leads": False, "commit": 0, "terms": [None] * len(indexes)}
-    entries = raft.logs.entries(np.full(len(indexes), at), indexes)
-    terms = raft.logs.term_of(entries)
+    entries = logs.entries(np.full(len(indexes), at), indexes)
+    terms = logs.term_of(entries)
     return {
         "process": name,
         "term": int(raft.term[at]) if raft.term[at] >= 0 else None,

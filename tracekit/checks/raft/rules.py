@@ -1,25 +1,28 @@
-"""The rules of Raft in the order of the paper (Ongaro & Ousterhout 2014, extended version), to be read beside it.
+"""The rules of Raft, in the order of the paper (Ongaro & Ousterhout 2014, extended version). Read them side by side.
 
-``tracekit/pages/raft.md`` says what each means. A violation is `certain` where recorded values contradict each other by
-themselves, so that no event that was not recorded could explain it.
+``tracekit/pages/raft.md`` explains each rule. A violation is `certain` if recorded values contradict each other on
+their own, so that no unrecorded event could explain it.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
+from enum import IntEnum
 from functools import partial
 from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by, union, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.damage import damage_of
-from tracekit.checks.raft.logs import SHORT, Applied, Entries
+from tracekit.checks.raft.logs import SHORT, Entries
 from tracekit.checks.raft.members import Configuration
-from tracekit.checks.raft.snapshots import committed_before, further, last_entries
-from tracekit.checks.raft.state import LEADER, STATE, Leaders, Raft, occurs
-from tracekit.checks.raft.votes import Votes, answered_votes, candidacies, may_have_voted
+from tracekit.checks.raft.snapshots import committed_before, last_entries, progress_beyond
+from tracekit.checks.raft.state import LEADER, STATE, Applied, Leaders, occurs
+from tracekit.checks.raft.view import Raft
+from tracekit.checks.raft.votes import Votes, candidacies, may_have_voted, votes_in_responses
 from tracekit.results import Violation
 from tracekit.rules.answers import NO, YES, answer, equal, unless
 from tracekit.rules.facts import Facts, first_difference
@@ -30,7 +33,9 @@ from tracekit.trace.schema import Kind
 raft_rule = partial(rule, Raft, applies=occurs(STATE, "raft."))
 MEMBERS_CHANGE = occurs(("raft.entry_configurations",), "raft.change_configuration")
 TERM, ROLE, VOTE, COMMIT, LOG = "raft.term", "raft.role", "raft.vote", "raft.commit", "raft.log_from"
-OTHER_CHANGES = "some changes of that log are not recorded (raft.log_from at every event that changes it)"
+OTHER_CHANGES = Statement(
+    Why.EVENTS_MISSING, "some changes of that log are not recorded (raft.log_from at every event that changes it)"
+)
 
 
 # 5.1 Raft basics
@@ -65,7 +70,7 @@ def election_safety(raft: Raft) -> Finding:
 
     def describe(leaders: Leaders) -> Violation:
         names, term = [raft.name(at) for at in leaders.at], leaders.term[0]
-        if len(raft.time_rank):  # the one that came last broke the rule
+        if len(raft.time_rank):  # The last one to be elected broke the rule.
             leaders = leaders[order_by(raft.time_rank[leaders.at])]
         return raft.violation(
             "two-leaders-in-term",
@@ -75,11 +80,17 @@ def election_safety(raft: Raft) -> Finding:
             rivals=leaders.at,
         )
 
-    unsaid = np.flatnonzero((raft.role == LEADER) & (raft.before(raft.role) != LEADER) & (raft.term < 0))
+    unstated = np.flatnonzero((raft.role == LEADER) & (raft.before(raft.role) != LEADER) & (raft.term < 0))
     return one(
-        "process", per=["term"], of=raft.leaders, describe=describe, examined=len(raft.leaders),
-        certain=raft.leaders.stated, undecided=unsaid, why="in which term it leads is not recorded (raft.term)",
-    )  # fmt: skip
+        "process",
+        per=["term"],
+        of=raft.leaders,
+        describe=describe,
+        examined=len(raft.leaders),
+        certain=raft.leaders.stated,
+        undecided=unstated,
+        why=Statement(Why.FIELD_MISSING, "in which term it leads is not recorded (raft.term)"),
+    )
 
 
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
@@ -109,11 +120,11 @@ def leader_quorum(raft: Raft) -> Finding:
     """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
     won = raft.leaders[raft.leaders.won].by("term")
     if len(raft.leaders) and not len(won):
-        return Finding(0, reasons=("every leader already led when its recording began",))
-    votes = raft.votes + answered_votes(raft, Kind.RECEIVE)
+        return Finding(0, reasons=(Statement(Why.EVENTS_MISSING, "every leader already led when its recording began"),))
+    votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
     voted = raft.past_votes.who_did(won, votes, "voter", "term", process="candidate")
     voted = unless(may_have_voted(raft, won), voted)
-    alone = ~won.among(raft.votes, "term", process="voter")  # a candidate votes for itself
+    alone = ~won.among(raft.votes, "term", process="voter")  # A candidate votes for itself.
     voted[np.flatnonzero(alone), won.process[alone]] = YES
 
     def describe(case: int) -> Violation:
@@ -131,7 +142,7 @@ def leader_quorum(raft: Raft) -> Finding:
             facts={"term": term, "leader": name, "votes": names, "needed": group.needed},
         )  # fmt: skip
 
-    why = "who voted is not recorded"
+    why = Statement(Why.EVENTS_MISSING, "who voted is not recorded")
     return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")
 
 
@@ -143,7 +154,7 @@ def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
     logs, changes = raft.logs, raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
     rewrites = changes[changes.replaced > 0]
-    # Entries of its own term only the leader itself can have written, and removed
+    # Only the leader itself can have written, and removed, entries of its own term.
     own = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced)) == raft.term[rewrites.at]
 
     def describe(case: int) -> Violation:
@@ -159,12 +170,21 @@ def leader_append_only(raft: Raft) -> Finding:
             facts={"leader": name, "term": term, "index": index},
         )  # fmt: skip
 
-    unsaid = len(changes) > 0 and not changes.listed.any()
+    unstated = len(changes) > 0 and not changes.listed.any()
     return every(
-        rewrites, answer(False, own | logs.kept(rewrites.at)), describe, OTHER_CHANGES,
-        certain=own & raft.present(TERM)[rewrites.at], examined=int(changes.listed.sum()),
-        reasons=("leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)",) * unsaid,
-    )  # fmt: skip
+        rewrites,
+        answer(False, own | logs.kept(rewrites.at)),
+        describe,
+        OTHER_CHANGES,
+        certain=own & raft.present(TERM)[rewrites.at],
+        examined=int(changes.listed.sum()),
+        reasons=(
+            Statement(
+                Why.FIELD_MISSING, "leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)"
+            ),
+        )
+        * unstated,
+    )
 
 
 @raft_rule("raft.truncate-on-conflict", "log change", LOG, method="entries removed, against those stored instead")
@@ -176,7 +196,7 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]]
     removals = changes[changes.replaced > 0]
     conflict = logs.entries(removals.at, removals.replaced) != SHORT
-    # Entries before the first one that is gone may conflict where they are not recorded
+    # If the entries before the first removed one are not recorded, the conflict may be among them.
     before = [logs.entries(at, removals.replaced - 1) for at in (removals.at - 1, removals.at)]
     same = (removals.replaced == 1) | ((before[0] == before[1]) & (before[0] >= 0))
 
@@ -207,13 +227,13 @@ def log_matching(raft: Raft) -> Finding:
     entries = raft.logs.all
 
     def describe(alike: Entries) -> Violation:
-        which, pair = first_difference(alike, "command", "behind")
+        which, pair = first_difference(alike, "command", "previous_term")
         pair = raft.in_file_order(pair)
         index, term, names = pair.index[0], pair.term[0], [raft.name(at) for at in pair.at]
         how, words = "different commands in", [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
-        if which == "behind":
+        if which == "previous_term":
             how = "different entries before"
-            words = [f"after an entry of term {term}" if term else "as the first" for term in pair.behind]
+            words = [f"after an entry of term {term}" if term else "as the first" for term in pair.previous_term]
         return raft.violation(
             "same-entry-different-command" if which == "command" else "same-entry-different-prefix",
             f"{both(names)} had {how} entry {index} of term {term}. "
@@ -224,23 +244,24 @@ def log_matching(raft: Raft) -> Finding:
         )
 
     def proven() -> list[Entries]:
-        """Commands that differ; and predecessors where the same events list them."""
+        """Different commands are always certain; different predecessors only if the same events list them."""
         inner = entries[entries.inner]
         return [
             *one("command", per=["index", "term"], of=entries, describe=describe).broken,
-            *one("behind", per=["index", "term"], of=inner, describe=describe).broken,
+            *one("previous_term", per=["index", "term"], of=inner, describe=describe).broken,
         ]
 
     reasons = _without_commands(entries.command, "raft.entry_digests")
-    found = one("command", "behind", per=["index", "term"], of=entries, describe=describe, reasons=reasons)
-    return replace(found, certain=proven)
+    finding = one("command", "previous_term", per=["index", "term"], of=entries, describe=describe, reasons=reasons)
+    return replace(finding, certain=proven)
 
 
-def _without_commands(commands: Int64, *names: str) -> tuple[str, ...]:
-    """A reason where commands are not recorded: entries of one term may still differ."""
+def _without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
+    """A reason if commands are not recorded, because entries of the same term may still differ."""
     without = int((commands < 0).sum())
     what = "the commands" if without == len(commands) else f"the commands of {count(without, 'entry')}"
-    return (f"terms agree, but {what} are not recorded ({', '.join(names)})",) * (without > 0)
+    sentence = f"terms agree, but {what} are not recorded ({', '.join(names)})"
+    return (Statement(Why.FIELD_MISSING, sentence),) if without else ()
 
 
 @raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order")
@@ -263,10 +284,16 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 
     went_on = raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
     return every(
-        falls, answer(False, went_on | ~raft.may_have_restarted(falls.at)), describe,
-        "the commit index fell, but the process may have restarted (raft.init or raft.restart whenever it starts)",
-        certain=went_on, examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()),
-    )  # fmt: skip
+        falls,
+        answer(False, went_on | ~raft.may_have_restarted(falls.at)),
+        describe,
+        Statement(
+            Why.EVENTS_MISSING,
+            "the commit index fell, but the process may have restarted (raft.init or raft.restart whenever it starts)",
+        ),
+        certain=went_on,
+        examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()),
+    )
 
 
 @raft_rule("raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the commit index before")
@@ -274,7 +301,7 @@ def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs, changes = raft.logs, raft.logs.changes
     known = raft.before(raft.running_max(raft.commit))[changes.at]
-    if logs.lag:  # what was known before the change before
+    if logs.lag:  # Use what was known before the previous change.
         process = raft.process[changes.at]
         known = np.where(process == np.roll(process, 1), np.roll(known, 1), -1)
         known[:1] = -1
@@ -293,7 +320,7 @@ def commit_stability(raft: Raft) -> Finding:
             facts={"process": name, "index": index, "commit": committed[case], "term": raft.term[at]},
         )
 
-    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)  # whatever the log had been before
+    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)  # Wrong whatever the log held before.
     return every(
         losses, answer(False, shorter | logs.kept(losses.at)), describe, OTHER_CHANGES, certain=shorter,
         examined=int(changes.listed[known >= 0].sum()), rests_on=logs.rests_on,
@@ -303,10 +330,10 @@ def commit_stability(raft: Raft) -> Finding:
 @raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG)
 def commit_quorum(raft: Raft) -> Finding:
     """5.3: a log entry is committed once the leader that created it has replicated it on a majority of the servers."""
-    commits = raft.commits
+    commits = raft.logs.commits
     stored = raft.logs.stored_before(commits)
-    raft.logs.stored_ever(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
-    stored = raft.logs.acknowledged(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
+    raft.logs.add_removed_entries(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
+    stored = raft.logs.add_acknowledgements(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
 
     def describe(case: int) -> Violation:
         at, index, entry = int(commits.at[case]), commits.index[case], int(commits.entry[case])
@@ -317,12 +344,15 @@ def commit_quorum(raft: Raft) -> Finding:
             "committed-without-quorum",
             f"{name}, leader of term {term}, committed {what} when only {listed(names)} had stored it; "
             f"it needs {group.needs(raft.names)}.",
-            [*((p, f"stores {what}") for p in events[raft.past.includes(events, at)]), (at, f"commits up to {index}")],
+            [
+                *((p, f"stores {what}") for p in events[raft.logs.past.includes(events, at)]),
+                (at, f"commits up to {index}"),
+            ],
             facts={"leader": name, "term": term, "index": index, "stored_on": names, "needed": group.needed},
         )
 
-    why = "what too many voters had stored by then is not recorded"
-    return raft.by_quorum(commits, stored, raft.past, describe, why, method="entries stored before each commit")
+    why = Statement(Why.EVENTS_MISSING, "what too many voters had stored by then is not recorded")
+    return raft.by_quorum(commits, stored, raft.logs.past, describe, why, method="entries stored before each commit")
 
 
 # 5.4 Safety
@@ -332,18 +362,21 @@ def commit_quorum(raft: Raft) -> Finding:
 def vote_up_to_date(raft: Raft) -> Finding:
     """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the candidate."""
     votes = raft.votes[(raft.votes.candidate != raft.votes.voter) & raft.votes.cast].by("term")
-    logs, its = raft.logs, candidacies(raft, votes)
-    granted = its.asked & (its.at == votes.at)
-    # Who votes on a request does not change its log; what else an event changes, it changes after the vote
+    logs, candidacy = raft.logs, candidacies(raft.logs, votes)
+    granted = candidacy.asked & (candidacy.at == votes.at)
+    # Granting a request does not change the log. Any other event changes it only after the vote.
     own = votes.at - 1 + (granted & ~raft.present(LOG)[votes.at] & (np.minimum(*logs.ends)[votes.at] >= 0))
     term, index = logs.last_term[own], logs.last_index[own]
     steady = (term == logs.last_term[votes.at]) & (index == logs.last_index[votes.at]) & (term < votes.term)
-    known = (np.minimum.reduce([term, index, its.last_term, its.last_index]) >= 0) & logs.ends_there[own]
-    behind = (its.last_term < term) | ((its.last_term == term) & (its.last_index < index))
+    known = (np.minimum.reduce([term, index, candidacy.last_term, candidacy.last_index]) >= 0) & logs.ends_there[own]
+    behind = (candidacy.last_term < term) | ((candidacy.last_term == term) & (candidacy.last_index < index))
 
     def describe(case: int) -> Violation:
-        at, of, shown = votes.at[case], votes.term[case], its.at[case]
-        mine, theirs = (int(index[case]), int(term[case])), (int(its.last_index[case]), int(its.last_term[case]))
+        at, of, shown = votes.at[case], votes.term[case], candidacy.at[case]
+        mine, theirs = (
+            (int(index[case]), int(term[case])),
+            (int(candidacy.last_index[case]), int(candidacy.last_term[case])),
+        )
         ends = "ends with entry {} of term {}".format
         voter, candidate = raft.name(at), raft.names[votes.candidate[case]]
         last = raft.since(logs.last_index, own[case])
@@ -358,7 +391,10 @@ def vote_up_to_date(raft: Raft) -> Finding:
                    "candidate_last": theirs[::-1]},
         )  # fmt: skip
 
-    why = "how the log of the voter or of the candidate ended is not recorded (raft.last_index, raft.last_term)"
+    why = Statement(
+        Why.FIELD_MISSING,
+        "how the log of the voter or of the candidate ended is not recorded (raft.last_index, raft.last_term)",
+    )
     return every(votes, answer(~behind, known & (granted | steady)), describe, why)
 
 
@@ -368,7 +404,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
 )  # fmt: skip
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
-    commits = raft.commits.by("term")
+    commits = raft.logs.commits.by("term")
     old = raft.logs.term_of(commits.entry)
 
     def describe(case: int) -> Violation:
@@ -380,7 +416,7 @@ def commit_current_term(raft: Raft) -> Finding:
         )
         name, what = raft.name(at), f"entry {index} of term {old[case]}"
         stored = np.array(raft.logs.stored(entry))
-        stored = stored[raft.past.includes(stored, at)]
+        stored = stored[raft.logs.past.includes(stored, at)]
         created = (raft.term[stored] == old[case]) & raft.leads[stored]
         events = {
             p: f"{'appends' if own else 'stores'} {what}" for p, own in zip(stored.tolist(), created, strict=True)
@@ -398,7 +434,12 @@ def commit_current_term(raft: Raft) -> Finding:
         )
 
     answers = answer(old == commits.term, (old == commits.term) | ((old >= 0) & raft.logs.sure[commits.at]))
-    return every(commits, answers, describe, "the term of the entry is not recorded (raft.entry_terms)")
+    return every(
+        commits,
+        answers,
+        describe,
+        Statement(Why.FIELD_MISSING, "the term of the entry is not recorded (raft.entry_terms)"),
+    )
 
 
 @raft_rule(
@@ -411,7 +452,7 @@ def leader_completeness(raft: Raft) -> Finding:
     known = logs.committed[raft.term[logs.committed.at] >= 0].by("term")
     if not len(known) or not len(leaders):
         return Finding(0)
-    lacks, head, full = logs.lacking(leaders, known)
+    lacks, head, full = logs.first_missing(leaders, known)
 
     def describe(case: int) -> Violation:
         at, term, index = (int(column[case]) for column in (leaders.at, leaders.term, lacks))
@@ -431,10 +472,16 @@ def leader_completeness(raft: Raft) -> Finding:
         )  # fmt: skip
 
     return every(
-        leaders, answer(lacks == 0, (logs.log[leaders.at] >= 0) & ((lacks == 0) | logs.sure[leaders.at])), describe,
-        "the leader's log is not recorded, or not all of it (raft.log_from, or raft.last_index and raft.last_term)",
-        reasons=("committed logs diverge too much to follow them all",) * full, rests_on=logs.rests_on,
-    )  # fmt: skip
+        leaders,
+        answer(lacks == 0, (logs.log[leaders.at] >= 0) & ((lacks == 0) | logs.sure[leaders.at])),
+        describe,
+        Statement(
+            Why.EVENTS_MISSING,
+            "the leader's log is not recorded, or not all of it (raft.log_from, or raft.last_index and raft.last_term)",
+        ),
+        reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),) * full,
+        rests_on=logs.rests_on,
+    )
 
 
 @raft_rule("raft.state-machine-safety", "applied entry", COMMIT, LOG)
@@ -474,6 +521,12 @@ def state_machine_safety(raft: Raft) -> Finding:
 # 6 Cluster membership changes; thesis 4
 
 
+class Change(IntEnum):
+    """How the voters change: not at all, by a single one, through joint consensus, or by too many at once."""
+
+    NONE, SINGLE, JOINT, APART, UNKNOWN = range(5)
+
+
 UNSAFE_CHANGES = {
     "change-before-last-committed": "before the last change (entry {}) was committed. Only one may be under way.",
     "configurations-apart": "in one step. A majority of the old voters and one of the new voters need not have a "
@@ -481,7 +534,7 @@ UNSAFE_CHANGES = {
     "change-before-own-term-committed": "before an entry of its own term was committed. It may not know of another "
     "leader's change, and the two majorities need not have a process in common.",
 }
-"""How a change of voters breaks the rules, and why that is unsafe."""
+"""The ways in which a change of voters can break the rules, and why each is unsafe."""
 
 
 @raft_rule(
@@ -498,8 +551,10 @@ def configuration_change(raft: Raft) -> Finding:
     own = equal(logs.term_of(logs.entries(changes.at, commit)), raft.term[changes.at])
     own = unless(silent, np.where(commit > 0, own, NO))  # whether an entry of its own term is committed
     pairs = zip(old, changes.new, strict=True)
-    step = np.array([_step(voters.known[a], voters.known[b]) if a > 0 else "" for a, b in pairs], dtype=str)
-    overlap = answer(step != "apart", (step != "") & logs.sure[changes.at])
+    step = np.array(
+        [_classify_change(voters.known[a], voters.known[b]) if a > 0 else Change.UNKNOWN for a, b in pairs], np.int8
+    )
+    overlap = answer(step != Change.APART, (step != Change.UNKNOWN) & logs.sure[changes.at])
 
     def describe(case: int) -> Violation:
         at, index, before = int(changes.at[case]), changes.index[case], voters.text(old[case])
@@ -514,18 +569,23 @@ def configuration_change(raft: Raft) -> Finding:
             facts={"leader": name, "term": term, "index": index, "before": before},
         )  # fmt: skip
 
-    # A change that counts only once it is applied is itself such an entry, committed by the old voters.
-    answers = np.minimum.reduce([alone, overlap, np.where((step == "single") & (not voters.late), own, YES)])
-    return every(changes, answers, describe, "the configuration before it, or what was committed, is not recorded")
+    # A change that takes effect only when applied is itself an entry of the term, committed by the old voters.
+    answers = np.minimum.reduce([alone, overlap, np.where((step == Change.SINGLE) & (not voters.late), own, YES)])
+    return every(
+        changes,
+        answers,
+        describe,
+        Statement(Why.EVENTS_MISSING, "the configuration before it, or what was committed, is not recorded"),
+    )
 
 
-def _step(old: Configuration, new: Configuration) -> str:
-    """How one configuration leads to the next: joint, single, none (the same voters), or apart."""
+def _classify_change(old: Configuration, new: Configuration) -> Change:
+    """Classifies the step from one configuration to the next."""
     if new.outgoing:
-        return "joint" if new == old or (not old.outgoing and new.outgoing == old.voters) else "apart"
+        return Change.JOINT if new == old or (not old.outgoing and new.outgoing == old.voters) else Change.APART
     if old.outgoing:
-        return "joint" if new.voters == old.voters else "apart"
-    return ("none", "single", "apart")[min(len({*old.voters} ^ {*new.voters}), 2)]
+        return Change.JOINT if new.voters == old.voters else Change.APART
+    return (Change.NONE, Change.SINGLE, Change.APART)[min(len({*old.voters} ^ {*new.voters}), 2)]
 
 
 @raft_rule("raft.configuration-in-use", "decision", "raft.entry_configurations", "raft.voters", applies=MEMBERS_CHANGE)
@@ -533,9 +593,9 @@ def configuration_in_use(raft: Raft) -> Finding:
     """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
     voters, late = raft.voters, raft.voters.late
     if voters.reason or not (voters.of_entry > 0).any():
-        return Finding(0, reasons=(voters.reason,) * bool(voters.reason))
+        return Finding(0, reasons=(voters.reason,) if voters.reason else ())
     won = raft.leaders.at[raft.leaders.won]
-    decisions = Facts(union(won, raft.commits.at))
+    decisions = Facts(union(won, raft.logs.commits.at))
     answers = (voters.in_use_late if late else voters.in_use)(decisions.at)
     stated = is_recorded(raft.execution, "raft.effective")
     if not stated and (answers == NO).any():
@@ -559,11 +619,14 @@ def configuration_in_use(raft: Raft) -> Finding:
             facts={"process": name, "term": term, "used": used, "in_log": wanted, "index": index},
         )  # fmt: skip
 
-    unsaid = "" if stated else ", nor when a new one is used (raft.effective)"
+    unstated = "" if stated else ", nor when a new one is used (raft.effective)"
     return every(
-        decisions, answers, describe, f"the configuration in the log, or the one in use, is not recorded{unsaid}",
+        decisions,
+        answers,
+        describe,
+        Statement(Why.EVENTS_MISSING, f"the configuration in the log, or the one in use, is not recorded{unstated}"),
         method=f"configuration in use at each decision; in effect once {'applied' if late else 'in the log'}",
-    )  # fmt: skip
+    )
 
 
 # 7 Log compaction
@@ -576,50 +639,64 @@ def configuration_in_use(raft: Raft) -> Finding:
 )  # fmt: skip
 def snapshot_safety(raft: Raft) -> Finding:
     """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""
-    found = raft.snapshots
-    said, covered, progress = last_entries(raft, found), committed_before(raft, found), further(raft, found)
+    snapshots = raft.snapshots
+    claims, covered, progress = (
+        last_entries(raft.logs, snapshots),
+        committed_before(raft.logs, snapshots),
+        progress_beyond(raft, snapshots),
+    )
 
     def disputed(facts: Any, column: str) -> Any:
-        """Which snapshots have another value there than somebody else at their index."""
+        """Which snapshots disagree in this column with another fact about the same index."""
         groups = facts.per("index")
-        return isin(found.index, groups.where(groups.differ(column)).facts.index) & (found.columns[column] >= 0)
+        return isin(snapshots.index, groups.where(groups.differ(column)).facts.index) & (snapshots.columns[column] >= 0)
 
     kinds = {
-        "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(found.at),
+        "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(snapshots.at),
         "snapshot-of-uncommitted": covered == NO,
-        "snapshot-contradicts-log": disputed(said, "term"),
-        "snapshots-differ": disputed(found, "state"),
+        "snapshot-contradicts-log": disputed(claims, "term"),
+        "snapshots-differ": disputed(snapshots, "state"),
     }
 
     def describe(case: int) -> Violation:
         anomaly = next(name for name, which in kinds.items() if which[case])
-        place, index, term, taken = int(found.at[case]), found.index[case], found.term[case], found.taken[case]
-        name, what = raft.name(place), f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
+        position, index, term, taken = (
+            int(snapshots.at[case]),
+            snapshots.index[case],
+            snapshots.term[case],
+            snapshots.taken[case],
+        )
+        name, what = raft.name(position), f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
         at, shows, why = -1, "", f"but no process that it had heard of knew entry {index} to be committed"
         if anomaly == "snapshot-goes-back":
             at, reached = int(progress.at[case]), progress.reached[case]
             shows = f"applies entry {reached}" if progress.applied[case] else f"commits up to {raft.commit[at]}"
             why = f"although it had already {'applied' if progress.applied[case] else 'committed'} entry {reached}"
         elif anomaly == "snapshot-of-uncommitted" and taken:
-            why = f"but knew only entries up to {max(int(raft.known_commit[place]), 0)} to be committed"
+            why = f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be committed"
         elif anomaly == "snapshot-contradicts-log":
-            other = np.flatnonzero((said.index == index) & (said.term >= 0) & (said.term != term))[0]
-            at, shows = int(said.at[other]), f"has entry {index} of term {said.term[other]}"
+            other = np.flatnonzero((claims.index == index) & (claims.term >= 0) & (claims.term != term))[0]
+            at, shows = int(claims.at[other]), f"has entry {index} of term {claims.term[other]}"
             why = f"but {raft.name(at)} {shows}"
         elif anomaly == "snapshots-differ":
-            other = np.flatnonzero((found.index == index) & (found.state >= 0) & (found.state != found.state[case]))[0]
-            at, shows = int(found.at[other]), f"has another state after entry {index}"
+            other = np.flatnonzero(
+                (snapshots.index == index) & (snapshots.state >= 0) & (snapshots.state != snapshots.state[case])
+            )[0]
+            at, shows = int(snapshots.at[other]), f"has another state after entry {index}"
             why = f"but {raft.name(at)} {shows}"
         return raft.violation(
             anomaly, f"{name} {'took' if taken else 'installed'} {what}, {why}.",
-            [*[(at, shows)] * (at >= 0), (place, f"{'takes' if taken else 'installs'} {what}")],
+            [*[(at, shows)] * (at >= 0), (position, f"{'takes' if taken else 'installs'} {what}")],
             facts={"process": name, "index": index, "term": term},
             rivals=[at] if anomaly in ("snapshots-differ", "snapshot-contradicts-log") else (),
         )  # fmt: skip
 
     answers = np.where(np.logical_or.reduce(list(kinds.values())), NO, covered)
     return every(
-        found, answers, describe, "whether its entries were committed before is not recorded",
-        certain=disputed(said[said.stated], "term") | kinds["snapshots-differ"],
-        rests_on=() if found.taken.all() else raft.past.rests_on,
-    )  # fmt: skip
+        snapshots,
+        answers,
+        describe,
+        Statement(Why.EVENTS_MISSING, "whether its entries were committed before is not recorded"),
+        certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
+        rests_on=() if snapshots.taken.all() else raft.logs.past.rests_on,
+    )

@@ -1,0 +1,69 @@
+"""Everything that the rules of Raft read from a trace. Each part is computed when a rule first needs it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import cached_property
+from typing import Any
+
+from tracekit.base.statements import Statement
+from tracekit.checks.raft.logs import Logs
+from tracekit.checks.raft.members import Members
+from tracekit.checks.raft.picture import logs_at, votes_in
+from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
+from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.raft.votes import Votes, recorded_votes
+from tracekit.results import Violation
+from tracekit.rules.answers import Answers
+from tracekit.rules.facts import Facts
+from tracekit.rules.past import Past
+from tracekit.rules.rule import Finding, every
+
+
+class Raft(ServerStates):
+    """The servers' states together with their logs, configurations, votes and snapshots."""
+
+    @cached_property
+    def logs(self) -> Logs:
+        """Every process's log."""
+        return Logs(self)
+
+    @cached_property
+    def voters(self) -> Members:
+        """Who votes."""
+        return Members(self.logs)
+
+    @cached_property
+    def votes(self) -> Votes:
+        """Who voted for whom."""
+        return recorded_votes(self)
+
+    @cached_property
+    def snapshots(self) -> Snapshots:
+        """The snapshots that are taken or installed."""
+        return recorded_snapshots(self)
+
+    @cached_property
+    def past_votes(self) -> Past:
+        """The order of events, for rules about votes."""
+        return Past(self, self.members, {"raft.request_vote": "raft.request_vote_response"})
+
+    def by_quorum(
+        self, cases: Facts, did: Answers, past: Past, describe: Callable[[int], Violation], why: Statement, method: str
+    ) -> Finding:
+        """The rule that every case needs a quorum of its current voters.
+
+        did: shape (cases, names): whether each process had acted in the past of each case.
+        """
+        unknown = tuple(reason for reason in (self.voters.reason, past.why_no_order) if reason)
+        if unknown and len(cases):
+            return Finding(0, reasons=unknown)
+        answers = past.assuming_whole(self.voters.quorum(cases.at, did), cases.at)
+        return every(
+            cases, answers, describe, why.reworded(why + past.responses_clause),
+            rests_on=self.voters.rests_on + past.rests_on, method=f"{method}, {past.method}",
+        )  # fmt: skip
+
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """The votes if an election went wrong, else every server's log at each step."""
+        return votes_in(self, self.votes, positions, facts) or logs_at(self.logs, positions, facts)
