@@ -1,4 +1,4 @@
-"""The rules of distributed hash tables; ``pages/dht.md`` has what they mean.
+"""The rules of distributed hash tables. ``tracekit/pages/dht.md`` explains them.
 
 Karger et al. 1997, "Consistent Hashing and Random Trees"; Stoica et al. 2003, "Chord: A Scalable Peer-to-Peer Lookup
 Protocol for Internet Applications"; Zave 2017, "Reasoning about Identifier Spaces: How to Make Chord Correct".
@@ -14,7 +14,9 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.dht.picture import DrawnRing
 from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, Stays
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -23,27 +25,29 @@ from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.rules.rule import Finding, every, rule
 from tracekit.trace.schema import Kind
 
-dht_rule = partial(rule, Ring)
+dht_rule = partial(rule, DrawnRing)
 
 
 def occurs(name: str) -> Callable[[Execution], bool]:
-    """Whether there are such events."""
+    """A test for whether a trace has events with this name."""
     return lambda execution: name in execution.trace.names
 
 
 def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The nodes from each start on and before each end, as places in `nodes`, which are in the order of the ring;
-    places beyond the last go on with the first."""
+    """The nodes in each arc [start, end), as a range of indices into `nodes`, which are in ring order.
+
+    Indices past the last node wrap around to the first.
+    """
     low, high = np.searchsorted(nodes.node, start), np.searchsorted(nodes.node, end)
     return low, np.where(end < start, high + len(nodes), high)
 
 
-# A position belongs to the first node from there on (Karger et al. 1997; Stoica et al. 2003, IV-B)
+# A position belongs to the first node at or after it (Karger et al. 1997; Stoica et al. 2003, IV-B)
 
 
 @dht_rule("dht.lookup", "lookup", "dht.position", "dht.owner", applies=occurs("dht.found"))
 def lookup(ring: Ring) -> Finding:
-    """A lookup finds the successor of its position, with each node on the ring or not as it was at some moment."""
+    """A lookup finds the successor of its position, counting each node as it was at some time during the lookup."""
     calls, nodes, gone = ring.lookups, ring.inside, ring.outside
     judged = (calls.position >= 0) & (calls.node >= 0)
     absent, skipped, answers = *np.full((2, len(calls)), -1), answer(True, judged & calls.among(ring.states, "node"))
@@ -51,7 +55,7 @@ def lookup(ring: Ring) -> Finding:
     whole = ring.time.before(gone.at[span], calls.began[case]) & ring.time.before(calls.at[case], gone.until[span])
     absent[case[whole]] = span[whole]
     low, high = on_the_way(nodes, calls.position, calls.node)
-    for step in range(int((high - low).max(initial=0))):  # from one node to the next: most lookups have none to skip
+    for step in range(int((high - low).max(initial=0))):  # One node at a time; most lookups pass none.
         left = np.flatnonzero(judged & (skipped < 0) & (low + step < high))
         which = (low[left] + step) % len(nodes)
         there = ring.throughout(nodes[which], calls.began[left], calls.at[left])
@@ -71,16 +75,18 @@ def lookup(ring: Ring) -> Finding:
             "nearer-node-skipped" if skipped[i] >= 0 else "absent-node-found",
             f"{ring.name(at)} found node {owner} for position {position}, {why}. A position belongs to the first node "
             "from there on.",
-            [(place, ring.text(place)) for place in (other, *begins, at)],
+            [(event, ring.text(event)) for event in (other, *begins, at)],
             facts={"position": position, "found": owner},
         )  # fmt: skip
 
     wrong = judged & ((skipped >= 0) | (absent >= 0))
     answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
-    why = "dht.state of the node that was found is not recorded, or a nearer one may still have been on the ring"
+    sentence = "dht.state of the node that was found is not recorded, or a nearer one may still have been on the ring"
     if (wrong & ~calls.bounded).any():
-        why = f"a lookup may have begun before its log (record dht.lookup or dht.init), or {why}"
-    return every(calls, answers, describe, why, rests_on=(f"order between hosts: {ring.time.text}",) * (NO in answers))
+        sentence = f"a lookup may have begun before its log (record dht.lookup or dht.init), or {sentence}"
+    why = Statement(Why.EVENTS_MISSING, sentence)
+    order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
+    return every(calls, answers, describe, why, rests_on=(order,) if NO in answers else ())
 
 
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")
@@ -92,19 +98,19 @@ def one_ring(ring: Ring) -> Finding:
     nodes, final = ring.members, ring.final
     following = nodes[np.roll(np.arange(len(nodes)), -1)]
     right = nodes.successor == following.node
-    place = np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)
-    # A successor that is not recorded, or about to join, may be the next node
-    known = (final.node[place] == nodes.successor) & (final.member[place] != MAYBE_IN) & (not ring.unsettled)
-    for among in (nodes, following, final[place]):
+    row = np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)
+    # A successor that is not recorded, or is about to join, may be the next node.
+    known = (final.node[row] == nodes.successor) & (final.member[row] != MAYBE_IN) & (not ring.unsettled)
+    for among in (nodes, following, final[row]):
         known &= ring.recorded_to_end[among.process]
 
     def describe(i: int) -> Violation:
-        at, after, other = int(nodes.at[i]), int(following.at[i]), int(final.at[place[i]])
+        at, after, other = int(nodes.at[i]), int(following.at[i]), int(final.at[row[i]])
         node, successor, missed = (ring.value("dht.node", p) for p in (at, other, after))
-        gone = final.node[place[i]] not in nodes.node
+        gone = final.node[row[i]] not in nodes.node
         why = "which is not on the ring any more" if gone else f"and skips node {missed} of {ring.name(after)}"
-        end = int(ring.last[final.process[place[i]]])
-        shown = [end if ring.kind(Kind.CRASH)[end] else other] if final.member[place[i]] == OUT else []
+        end = int(ring.last[final.process[row[i]]])
+        shown = [end if ring.kind(Kind.CRASH)[end] else other] if final.member[row[i]] == OUT else []
         return ring.violation(
             "successor-gone" if gone else "node-skipped",
             f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. On a settled ring, every "
@@ -113,7 +119,9 @@ def one_ring(ring: Ring) -> Finding:
             facts={"node": node, "successor": successor, "next": missed},
         )  # fmt: skip
 
-    why = ring.unsettled or "nodes may have changed after their last event, or their links are not recorded"
+    why = ring.unsettled or Statement(
+        Why.EVENTS_MISSING, "nodes may have changed after their last event, or their links are not recorded"
+    )
     answers = answer(right, right | known)
     return every(nodes, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
@@ -125,8 +133,11 @@ def one_ring(ring: Ring) -> Finding:
 def replication(ring: Ring) -> Finding:
     """Once the ring is settled, every key has its copies, or one on every host if there are fewer."""
     on_ring = ring.held[isin(ring.held.process, ring.hosts)]
-    puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]  # what is lost is the next rule's concern
-    copies, most = _number(on_ring, puts), _number(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
+    puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]  # The next rule handles lost keys.
+    copies, most = (
+        _count_copies(on_ring, puts),
+        _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen,
+    )
     needed = np.minimum(puts.replicas, len(ring.hosts))
     answers = answer(copies >= needed, (puts.replicas >= 0) & ((copies >= needed) | (most < needed)))
     answers = unless(bool(ring.unsettled), answers)
@@ -134,97 +145,104 @@ def replication(ring: Ring) -> Finding:
     def describe(i: int) -> Violation:
         at, key = int(puts.at[i]), ring.value("dht.key", puts.at[i])
         mine = on_ring[on_ring.key == puts.key[i]]
-        names = [ring.name(place) for place in mine.at]
+        names = [ring.name(event) for event in mine.at]
         dropped = ring.copies[(ring.copies.key == puts.key[i]) & ~ring.copies.held].at.tolist()[-1:]
         return ring.violation(
             "too-few-copies",
             f"{key} ended with {count(len(names), 'copy')}{f' (on {listed(names)})' * bool(names)}, although "
             f"{len(ring.hosts)} hosts were on the ring. It must be on {needed[i]} of them.",
-            [(place, ring.text(place)) for place in (at, *mine.at, *dropped)],
+            [(event, ring.text(event)) for event in (at, *mine.at, *dropped)],
             facts={"key": key, "copies": names, "needed": needed[i]},
         )  # fmt: skip
 
-    why = ring.unsettled or "it may have copies that are not recorded, or dht.replicas is not recorded"
+    why = ring.unsettled or Statement(
+        Why.EVENTS_MISSING, "it may have copies that are not recorded, or dht.replicas is not recorded"
+    )
     return every(puts, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
 
-def _number(copies: Copies, keys: Facts) -> Int64:
-    """How many copies each of some keys has."""
+def _count_copies(copies: Copies, keys: Facts) -> Int64:
+    """How many copies each key has."""
     return np.bincount(keys.join(copies, "key")[0], minlength=len(keys))
 
 
 @dht_rule("dht.durability", "key", "dht.key", applies=occurs("dht.put"))
 def durability(ring: Ring) -> Finding:
-    """No acknowledged key is lost while fewer of its hosts fail than it has copies, between two rebalancings."""
+    """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has copies."""
     gone = ring.puts[~ring.puts.among(ring.held, "key")]
     key, copy = gone.join(ring.copies, "key")
     failed, at = ring.failed[copy] >= 0, np.maximum(ring.failed, ring.copies.at)[copy]
     stored = ring.stored[ring.stored.held]
-    last_copy, end = _latest(ring, len(gone), *_at(gone, stored)), _latest(ring, len(gone), key, at)
+    last_copy, end = _latest(ring, len(gone), *_copy_events(gone, stored)), _latest(ring, len(gone), key, at)
     repaired = (last_copy[key] >= 0) & ring.time.before(at, last_copy[key])
     failures = np.bincount(key[failed & ~repaired], minlength=len(gone))
-    spared, keeper = _spared(ring, last_copy, end)
+    survives, keeper = _surviving_node(ring, last_copy, end)
     too_many = answer((failures > 0) & (failures >= gone.replicas), (gone.replicas >= 0) | (failures == 0))
-    excused = np.where((last_copy >= 0) & (ring.unseen == 0), np.maximum(too_many, YES - spared), MAYBE)
+    excused = np.where((last_copy >= 0) & (ring.unseen == 0), np.maximum(too_many, YES - survives), MAYBE)
 
     def describe(i: int) -> Violation:
         at_once = failed & ~repaired & (key == i)
-        name, who = ring.value("dht.key", gone.at[i]), [ring.name(place) for place in at[at_once]]
+        name, who = ring.value("dht.key", gone.at[i]), [ring.name(event) for event in at[at_once]]
         return ring.violation(
             "acknowledged-key-lost",
             f"{name} is lost: {ring.name(gone.at[i])} acknowledged it, and no host holds it any more, although "
             f"{f'only {listed(who)}' if who else 'no host'} failed since its last copy was made. A key must survive as "
             "long as fewer hosts fail than it has copies.",
-            [(int(place), ring.text(place)) for place in (gone.at[i], last_copy[i], *at[key == i], end[i])],
+            [(int(event), ring.text(event)) for event in (gone.at[i], last_copy[i], *at[key == i], end[i])],
             facts={"key": name, "failed": who, "could have kept it": ring.names[ring.inside.process[keeper[i]]]},
         )  # fmt: skip
 
     return every(
-        gone, excused, describe,
-        "other hosts may hold it, or may have left, or dht.replicas is not recorded", examined=len(ring.puts),
+        gone,
+        excused,
+        describe,
+        Statement(Why.EVENTS_MISSING, "other hosts may hold it, or may have left, or dht.replicas is not recorded"),
+        examined=len(ring.puts),
         facts={"lost": len(gone), "lost as too many hosts failed": int((excused == YES).sum())},
         rests_on=ring.assumed_ends(excused),
-    )  # fmt: skip
+    )
 
 
-def _at(keys: Facts, copies: Copies) -> tuple[Int64, Int64]:
-    """The copies of some keys: which key, and where it was stored."""
+def _copy_events(keys: Facts, copies: Copies) -> tuple[Int64, Int64]:
+    """The copies of these keys: the row of the key, and the event that stored the copy."""
     key, copy = keys.join(copies, "key")
     return key, copies.at[copy]
 
 
 def _latest(ring: Ring, cases: int, case: Int64, at: Int64) -> Int64:
-    """Shape (cases,): of the events of each case the last one; -1 where there is none."""
+    """Shape (cases,): the last event of each case; -1 if it has none."""
     latest, order = np.full(cases, -1), ring.time.in_order(at)
     latest[case[order]] = at[order]
     return latest
 
 
-def _spared(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int64]:
-    """For each time whether some node was on the ring all the while, so that its host could have kept a key; and which
-    one, as a row of `Ring.inside`."""
-    spared, keeper = np.full(len(start), NO), np.full(len(start), -1)
+def _surviving_node(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int64]:
+    """Whether some node stayed on the ring for each interval, so that its host could have kept a key.
+
+    Also returns that node, as a row of `Ring.inside`.
+    """
+    survives, keeper = np.full(len(start), NO), np.full(len(start), -1)
     for node in range(len(ring.inside)):
-        left = np.flatnonzero((spared < YES) & (start >= 0))
+        left = np.flatnonzero((survives < YES) & (start >= 0))
         if not len(left):
             break
         there = ring.throughout(ring.inside[np.full(len(left), node)], start[left], end[left])
-        better = there > spared[left]
-        spared[left[better]], keeper[left[better]] = there[better], node
-    return spared, keeper
+        better = there > survives[left]
+        survives[left[better]], keeper[left[better]] = there[better], node
+    return survives, keeper
 
 
-# A node that comes or goes moves the keys of its own arcs only (Karger et al. 1997; Stoica et al. 2003, Theorem 1)
+# A node that joins or leaves moves only the keys of its own arcs (Karger et al. 1997; Stoica et al. 2003, Theorem 1)
 
-ODDS = 1e-6
-"""How rarely chance moves more than the bound that is stated."""
+TAIL_PROBABILITY = 1e-6
+"""The probability that even hashing moves more keys than the stated bound."""
 
 
 @dht_rule("dht.movement", "moved copy", applies=occurs("dht.rebalance"))
 def movement(ring: Ring) -> Finding:
     """Copies move only to hosts where their keys belong."""
     nodes, replicas = ring.inside, int(ring.puts.replicas.max(initial=-1))
-    moved = ring.moved[::-1].first("call", "process", "arc")  # keys between the same two nodes belong together
+    moved = ring.moved[::-1].first("call", "process", "arc")  # Keys on the same arc move together.
     low, high = on_the_way(nodes, moved.position, moved.node)
     case, which = expand_ranges(low, high)
     which %= max(len(nodes), 1)
@@ -232,7 +250,7 @@ def movement(ring: Ring) -> Finding:
     there[nodes.process[which] == moved.process[case]] = NO
 
     def nearer(least: np.int8) -> Int64:
-        """Hosts with a nearer node, each once: rows of `moved`, and the hosts."""
+        """Distinct pairs of a row of `moved` and a host that has a nearer node."""
         return np.unique(np.stack([case, nodes.process[which]])[:, there >= least], axis=1)
 
     certain, possible = (np.bincount(nearer(least)[0], minlength=len(moved)) for least in (YES, MAYBE))
@@ -248,38 +266,48 @@ def movement(ring: Ring) -> Finding:
             f"{ring.name(began)} moved {key} to {ring.name(at)}, where it does not belong: {listed(hosts)} "
             f"{'has a node' if len(hosts) == 1 else 'have nodes'} nearer to its position {position}. When a node comes "
             "or goes, only keys of its own arcs may move.",
-            [(place, ring.text(place)) for place in (began, at)],
+            [(event, ring.text(event)) for event in (began, at)],
             facts={"key": key, "position": position, "nearer": hosts},
         )  # fmt: skip
 
     return every(
-        moved, answers, describe, "nearer nodes may still have been on the ring, or dht.replicas is not recorded",
-        examined=len(ring.moved), **_share(ring, replicas),
-        rests_on=("placement: copies belong to the first hosts that follow a key (assumed)",) * (NO in answers),
-    )  # fmt: skip
+        moved,
+        answers,
+        describe,
+        Statement(Why.EVENTS_MISSING, "nearer nodes may still have been on the ring, or dht.replicas is not recorded"),
+        examined=len(ring.moved),
+        **_measure_share(ring, replicas),
+        rests_on=(
+            Statement(Assumed.CONVENTION, "placement: copies belong to the first hosts that follow a key (assumed)"),
+        )
+        * (NO in answers),
+    )
 
 
-def _share(ring: Ring, replicas: int) -> dict[str, Any]:
-    """How much of all keys moved for each node that came or went. Of each copy, the n-th part is expected; Hoeffding's
-    inequality bounds the average of independent shares."""
+def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
+    """Measures the share of keys that moved for each node that joined or left.
+
+    With n nodes, 1/n of the copies are expected to move. Hoeffding's inequality bounds the average of independent
+    shares.
+    """
     moved, puts, nodes = ring.moved, ring.puts, len(ring.members)
     if not len(puts) or not len(moved) or not nodes or replicas < 1:
         return {}
     came = ring.time.before(np.full(len(ring.inside), puts.at[0]), ring.inside.at)
     changes = max(int(came.sum()) + len(ring.outside), 1)
-    places = np.concatenate([puts.at, moved.at])
-    order = ring.time.in_order(places)
-    keys = np.empty(len(places), np.int64)
-    keys[order] = np.cumsum(order < len(puts))  # how many there were at each event
+    events = np.concatenate([puts.at, moved.at])
+    order = ring.time.in_order(events)
+    keys = np.empty(len(events), np.int64)
+    keys[order] = np.cumsum(order < len(puts))  # How many keys existed at each event.
     share = float((1 / np.maximum(keys[len(puts) :], 1)).sum()) / changes
     expected = min(replicas / nodes, 1.0)
-    most = min(expected + sqrt(log(1 / ODDS) / (2 * changes)), 1.0)
+    most = min(expected + sqrt(log(1 / TAIL_PROBABILITY) / (2 * changes)), 1.0)
     words = f"each node that came or went moved {share:.0%} of the keys on average; expected: {expected:.0%}"
-    uneven = f"even hashing: {words}, and at most {most:.0%} by chance"
+    uneven = Statement(Assumed.CONVENTION, f"even hashing: {words}, and at most {most:.0%} by chance")
     return {
         "facts": {"changes": changes, "share moved": share, "share expected": expected, "share at most": most},
         "remark": words,
-        "broken_assumptions": (uneven,) * (share > most),
+        "broken_assumptions": (uneven,) if share > most else (),
     }
 
 
