@@ -1,1 +1,1 @@
-"""Paxos: what a recording says of it (`steps`), and its rules in the order of the paper (`rules`)."""
+"""Paxos. `steps` reads the recording, and `rules` has the rules in the order of the paper."""

@@ -1,9 +1,9 @@
-"""Which value the acceptors leave to a proposal: P2c of Lamport 2001, 2.2.
+"""Which values the acceptors allow a proposal to have: P2c of Lamport 2001, 2.2.
 
-Acceptances may be missing from a recording, and proposals with them. One could leave a proposal its value only if it
-had that value itself, under a ballot in between. So a proposal certainly breaks the rule where every quorum includes an
-acceptor that accepted another value, and no ballot that may carry this one lies between these acceptances. Under a
-later ballot, the same rule would have been broken before.
+A recording may lack acceptances and their proposals. A missing one can justify a proposal only if it had the same
+value, under a ballot in between. So a proposal certainly breaks the rule if every quorum includes an acceptor that
+accepted another value, and no ballot that may carry the proposal's value lies among those acceptances. If the value had
+appeared under a later ballot, that earlier proposal would have broken the same rule.
 """
 
 from __future__ import annotations
@@ -12,70 +12,70 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
-from tracekit.checks.paxos.steps import Acceptors, Steps
+from tracekit.checks.paxos.steps import Acceptors, PaxosSteps
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 
 
 @immutable
 class Choices:
-    """Proposals, and what acceptors had accepted under lower ballots.
+    """Proposals, judged by what the acceptors had accepted under lower ballots.
 
     Attributes
     ----------
-    answers: whether some quorum leaves each proposal its value.
-    votes: acceptances by instance and ballot.
-    binding: shape (proposals, acceptors): numbers of those votes that leave a proposal another value; -1: none.
+    answers: whether some quorum allows each proposal's value.
+    votes: the acceptances, sorted by instance and ballot.
+    binding: shape (proposals, acceptors): the row in `votes` that binds a proposal to another value; -1 if none.
     """
 
     answers: Answers
-    votes: Steps
+    votes: PaxosSteps
     binding: Int64
 
 
-def choices(proposals: Steps, votes: Steps, group: Acceptors, absent: int) -> Choices:
-    """Judges distinct proposals, by instance, ballot and value. O(proposals x acceptors), and sorting the votes.
+def judge_proposals(proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, absent: int) -> Choices:
+    """Judges proposals that are distinct in instance, ballot and value. O(proposals x acceptors), plus sorting.
 
-    votes: distinct ones of the group's members, by instance, ballot, process and value.
-    absent: of how many acceptors nothing is recorded.
+    votes: the acceptances of the group's members, distinct in instance, ballot, process and value.
+    absent: how many acceptors have no recorded events.
     """
     ballots = votes.per("instance", "ballot")
     votes, lower = ballots.facts, ballots.facts[ballots.bounds[:-1]]
-    last = np.full((len(ballots) + 1, len(group.members)), -1)  # of each acceptor up to each ballot; behind them, none
+    last = np.full((len(ballots) + 1, len(group.members)), -1)  # Each acceptor's last vote up to each ballot.
     last[ballots.of, np.searchsorted(group.members, votes.process)] = np.arange(len(votes))
     last[:-1] = np.maximum.accumulate(last[:-1], axis=0)
     alike = votes.per("instance", "ballot", "process")
     first, values = np.append(alike.bounds[alike.of], -1), np.append(votes.value, -1)
 
-    def held(rows: Int64, cases: Steps) -> tuple[Int64, Int64, Int64]:
-        """The last votes for each case's instance up to some ballot, and their ballots and values.
+    def last_votes(rows: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
+        """Each acceptor's last vote in each case's instance up to the ballot in `rows`, with its ballot and value.
 
-        Who accepted several values under one ballot is bound by one that is not the case's.
+        An acceptor that accepted several values under one ballot is bound by one that differs from the case's.
         """
-        found = np.where(last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1)
-        found = np.where(values[found] == cases.value[:, None], first[found], found)
-        return found, np.append(votes.ballot, -1)[found], values[found]
+        vote = np.where(last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1)
+        vote = np.where(values[vote] == cases.value[:, None], first[vote], vote)
+        return vote, np.append(votes.ballot, -1)[vote], values[vote]
 
     since = _known_since(proposals, lower)
-    closed = (held(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(axis=1) >= group.blocking
+    closed = (last_votes(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(axis=1) >= group.blocking
     keys = (lower + proposals).codes("instance", "ballot")
     below = np.searchsorted(keys[: len(lower)], keys[len(lower) :]) - 1
     value = proposals.value[:, None]
 
-    found, ballot, other = held(below, proposals)
+    vote, ballot, other = last_votes(below, proposals)
     highest = np.where(other == value, ballot, -1).max(axis=1, initial=-1)[:, None]
-    bound = (found >= 0) & (other != value) & (ballot >= highest)
-    left = bound.sum(axis=1) + absent < group.blocking
+    bound = (vote >= 0) & (other != value) & (ballot >= highest)
+    allowed = bound.sum(axis=1) + absent < group.blocking
 
     whole = np.append(np.maximum.accumulate(np.where(closed, np.arange(len(lower)), -1)), -1)[below]
-    found, ballot, other = held(whole, proposals)
+    vote, ballot, other = last_votes(whole, proposals)
     again = np.maximum(since[whole], _before_with_same_value(proposals))[:, None]
     bound = (other >= 0) & (other != value) & (ballot >= again)
     broken = bound.sum(axis=1) >= group.blocking
-    return Choices(np.where(broken, NO, np.where(left, YES, MAYBE)), votes, np.where(bound, found, -1))
+    return Choices(np.where(broken, NO, np.where(allowed, YES, MAYBE)), votes, np.where(bound, vote, -1))
 
 
-def _known_since(proposals: Steps, ballots: Steps) -> Int64:
-    """From which ballot on, up to each of some, it is known of every number which value it carries."""
+def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
+    """For each ballot, the start of the unbroken run of ballots up to it whose values are all known."""
     known = proposals.first("instance", "ballot")
     new = np.append(True, (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1))[: len(known)]
     start = known.ballot[np.maximum.accumulate(np.where(new, np.arange(len(known)), 0))]
@@ -85,8 +85,8 @@ def _known_since(proposals: Steps, ballots: Steps) -> Int64:
     return since
 
 
-def _before_with_same_value(proposals: Steps) -> Int64:
-    """The highest lower ballot of a proposal of the same value; -1: none."""
+def _before_with_same_value(proposals: PaxosSteps) -> Int64:
+    """For each proposal, the highest lower ballot that proposed the same value; -1 if none."""
     order = order_by(proposals.instance, proposals.value, proposals.ballot)
     same = (np.diff(proposals.instance[order]) == 0) & (np.diff(proposals.value[order]) == 0)
     before = np.full(len(proposals), -1)

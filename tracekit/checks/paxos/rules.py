@@ -1,4 +1,4 @@
-"""The rules of Paxos (Lamport, "Paxos Made Simple", 2001), in the order of the paper. Pages: ``pages/paxos.md``."""
+"""The rules of Paxos, in the order of Lamport, "Paxos Made Simple", 2001. ``tracekit/pages/paxos.md`` explains them."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
-from tracekit.checks.paxos.choice import choices
-from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, Steps
+from tracekit.checks.paxos.choice import judge_proposals
+from tracekit.checks.paxos.steps import ALL, MISSING, Paxos, PaxosSteps
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, quorum, unless
 from tracekit.rules.facts import NOT_KNOWN, first_difference
@@ -20,8 +21,8 @@ from tracekit.rules.rule import Finding, every, one, rule
 from tracekit.trace.schema import Kind
 
 paxos_rule = partial(rule, Paxos)
-BLOCK = 50_000
-"""Cases that are looked at together; bounds memory."""
+CASES_PER_BLOCK = 50_000
+"""How many cases are examined at once. This bounds memory."""
 
 
 # 2.1 The problem
@@ -29,40 +30,44 @@ BLOCK = 50_000
 
 @paxos_rule("paxos.validity", "value", method="values by instance, against those put forward")
 def validity(paxos: Paxos) -> Finding:
-    """Every value proposed, accepted or learned was put forward for its instance by somebody."""
+    """Every value that is proposed, accepted or learned was submitted for its instance."""
     submitted, used = paxos.submitted, paxos.values_used
     reasons = paxos.incomplete("paxos.submit", "paxos.accept", "paxos.accepted", "paxos.learn")
     if len(used) and not len(submitted):
-        return Finding(0, reasons=reasons or ("no value put forward is recorded (paxos.submit)",))
+        return Finding(
+            0, reasons=reasons or (Statement(Why.EVENTS_MISSING, "no value put forward is recorded (paxos.submit)"),)
+        )
     known = used.among(submitted, "instance", "value") | used.among(submitted[submitted.instance == ALL], "value")
     answers = answer(known)
-    strange = np.flatnonzero(answers == NO)
-    answers[strange[~_never_put_forward(paxos, used[strange])]] = MAYBE
+    unsubmitted = np.flatnonzero(answers == NO)
+    answers[unsubmitted[~_never_submitted(paxos, used[unsubmitted])]] = MAYBE
 
     def describe(case: int) -> Violation:
         value = used[[case]]
         at, name = value.at[0], paxos.value_name(value.value[0])
-        news = paxos.learned[paxos.learned.among(value, "instance", "value")].by("at").at[:1]
-        if at in news:
-            what = f"learned that {shown(name)} is chosen{paxos.where(value)}, a value that nobody had put forward."
+        learners = paxos.learned[paxos.learned.among(value, "instance", "value")].by("at").at[:1]
+        if at in learners:
+            what = (
+                f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, a value that nobody had put forward."
+            )
         else:
-            what = f"used the value {shown(name)}{paxos.where(value)}, which nobody had put forward."
-            what += f" {paxos.name(news[0])} learned it to be chosen." if len(news) else ""
+            what = f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had put forward."
+            what += f" {paxos.name(learners[0])} learned it to be chosen." if len(learners) else ""
         return paxos.violation(
             "value-never-put-forward",
             f"{paxos.name(at)} {what}",
-            paxos.story([(a, paxos.text(a)) for a in dict.fromkeys([at, *news])]),
-            facts={**paxos.about(value), "value": name, "learned": len(news) > 0},
+            paxos.order_witness([(a, paxos.text(a)) for a in dict.fromkeys([at, *learners])]),
+            facts={**paxos.about(value), "value": name, "learned": len(learners) > 0},
         )
 
-    why = "not every process that may propose records what is put forward (paxos.submit)"
+    why = Statement(Why.EVENTS_MISSING, "not every process that may propose records what is put forward (paxos.submit)")
     return every(used, answers, describe, why, reasons=reasons)
 
 
-def _never_put_forward(paxos: Paxos, used: Steps) -> Bool:
-    """Which values of which no paxos.submit is recorded were certainly not put forward.
+def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
+    """Which of these values, for which no paxos.submit is recorded, were certainly never submitted.
 
-    Whoever proposes was asked for the value, or passes on what an earlier proposer was asked for.
+    A proposer either had the value submitted to it, or passes on one that was submitted to an earlier proposer.
     """
     asked = paxos.named("paxos.submit")
     answered = paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND) & (paxos.peer >= 0)
@@ -71,9 +76,9 @@ def _never_put_forward(paxos: Paxos, used: Steps) -> Bool:
     records = paxos.shows(asked) & ~paxos.shows(asked & (paxos.proposed < 0))
     recorded = paxos.records_until(used.at, records)[:, proposers]
     sure: Bool = np.all(recorded, axis=1) & used.among(proposed, "instance", "value")
-    # What was learned though it cannot have been chosen was not proposed at all
+    # A value that was learned but cannot have been chosen was never proposed.
     learned = ~used.among(paxos.requests + paxos.acceptances, "instance", "value")
-    sure[learned] = _accepted(paxos, used[learned]) == NO
+    sure[learned] = _majority_accepted(paxos, used[learned]) == NO
     return sure
 
 
@@ -91,14 +96,14 @@ def agreement(paxos: Paxos) -> Finding:
     counted = group.declared and not group.reason
     chosen = ballots.where((np.diff(ballots.bounds) >= group.majority) & counted)
 
-    def describe(alike: Steps) -> Violation:
+    def describe(alike: PaxosSteps) -> Violation:
         _, pair = first_difference(alike, "value")
         events, how, deciding = [], [], []
         names = [paxos.value_name(value) for value in pair.value]
         for at, ballot, value, name in zip(pair.at, pair.ballot, pair.value, names, strict=True):
             if at in learned.at:
                 events.append((at, f"learns that {name} is chosen"))
-                how.append(f"{paxos.name(at)} learned {shown(name)}")
+                how.append(f"{paxos.name(at)} learned {abbreviate(name)}")
                 deciding.append(at)
                 continue
             mine = chosen.facts
@@ -106,11 +111,11 @@ def agreement(paxos: Paxos) -> Finding:
             events += [(a, f"accepts {name}, ballot {ballot}") for a in mine.at[: group.majority]]
             deciding.append(events[-1][0])
             voters = [paxos.names[p] for p in mine.process[: group.majority]]
-            how.append(f"{shown(name)} was accepted by {listed(voters)}, a majority")
+            how.append(f"{abbreviate(name)} was accepted by {listed(voters)}, a majority")
         return paxos.violation(
             "two-values-chosen",
             f"Two values were chosen{paxos.where(pair)}: {how[0]}, and {how[1]}. Only one may ever be chosen.",
-            paxos.story(events),
+            paxos.order_witness(events),
             facts={**paxos.about(pair), "values": names},
             rivals=deciding,
         )
@@ -119,7 +124,7 @@ def agreement(paxos: Paxos) -> Finding:
     return one(
         "value", per=["instance"], of=decided, describe=describe, certain=np.full(len(decided), True),
         examined=len(instances),
-        reasons=paxos.incomplete("paxos.learn", "paxos.accepted") + paxos.unvalued,
+        reasons=paxos.incomplete("paxos.learn", "paxos.accepted") + paxos.missing_values,
         method="values learned" + " and values accepted by a majority, by instance" * counted,
     )  # fmt: skip
 
@@ -128,10 +133,10 @@ def agreement(paxos: Paxos) -> Finding:
 
 
 @immutable
-class _Act(Steps):
+class _Act(PaxosSteps):
     """A promise or an acceptance.
 
-    after: the last place after which it certainly happened.
+    after: the last position after which it certainly happened.
     accepts: whether it is an acceptance.
     """
 
@@ -141,14 +146,23 @@ class _Act(Steps):
 
 @paxos_rule("paxos.promise-monotonic", "acceptor step", method="each step against the highest promise before it")
 def promise_monotonic(paxos: Paxos) -> Finding:
-    """What an acceptor has promised never falls, even across a restart, and it accepts nothing below it."""
+    """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
     promises, acts = paxos.own(paxos.promises).by("at"), _acts(paxos)
     reasons = paxos.incomplete("paxos.promise", "paxos.accepted")
     if len(acts) and not len(promises):
-        return Finding(0, reasons=reasons or ("no promise is recorded (paxos.promised, paxos.promise)",))
+        return Finding(
+            0,
+            reasons=reasons
+            or (Statement(Why.EVENTS_MISSING, "no promise is recorded (paxos.promised, paxos.promise)"),),
+        )
     unbound = paxos.listed_names(difference(acts.process, promises.process))
     if unbound:
-        reasons += (f"no promise of {unbound} is recorded, so it is not known whether what it accepted broke one",)
+        reasons += (
+            Statement(
+                Why.EVENTS_MISSING,
+                f"no promise of {unbound} is recorded, so it is not known whether what it accepted broke one",
+            ),
+        )
     highest = _highest_promise(promises, acts, acts.after)
     first = acts[acts.ballot < highest].by("at").first("process", "instance").by("at")
     vague = acts[(acts.after < acts.at - 1) & (acts.ballot >= highest)]
@@ -176,19 +190,19 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         )  # fmt: skip
 
     cases = [first[[i]] for i in range(len(first))]
-    why = "it is not recorded whether it was accepted before the promise"
+    why = Statement(Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise")
     return Finding(len(acts) - len(vague), cases, describe, lambda: cases, vague.at, why, reasons=reasons)
 
 
 def _acts(paxos: Paxos) -> _Act:
-    """Acceptances, then promises, of which the process that took the step says when."""
-    states, told = paxos.own(paxos.accepted_states), paxos.own(paxos.accepted_messages)
-    # Some events are acceptances; else one lies between a state and an earlier one that differs
-    late = paxos.kind(Kind.RECEIVE)  # an answer, one's own as well, arrives some time after the step
-    answers = paxos.named("paxos.accepted") & ~late
-    answers |= paxos.named("paxos.accept") & (paxos.ballot == paxos.accepted_ballot)
-    accepted = (states + told).by("at").first("process", "instance", "ballot")
-    accepted = accepted[answers[accepted.at]]
+    """The acceptances, then the promises, that the acceptor's own log places in time."""
+    states, announced = paxos.own(paxos.accepted_states), paxos.own(paxos.accepted_messages)
+    # Some events are acceptances themselves. Otherwise one lies between a state and an earlier, different one.
+    late = paxos.kind(Kind.RECEIVE)  # A response, even to oneself, arrives some time after the step.
+    accepts = paxos.named("paxos.accepted") & ~late
+    accepts |= paxos.named("paxos.accept") & (paxos.ballot == paxos.accepted_ballot)
+    accepted = (states + announced).by("at").first("process", "instance", "ballot")
+    accepted = accepted[accepts[accepted.at]]
     states = states.per("process", "instance").facts
     same = np.append(False, np.diff(states.codes("process", "instance")) == 0)[: len(states)]
     before = np.where(same, np.roll(states.at, 1), NOT_KNOWN)
@@ -201,12 +215,12 @@ def _acts(paxos: Paxos) -> _Act:
     return _Act(**steps.columns, after=after, accepts=np.arange(len(steps)) < len(steps) - len(promises))
 
 
-def _highest_promise(promises: Steps, acts: _Act, until: Int64) -> Int64:
-    """The highest ballot that each step's acceptor had promised by some place, for the instance or all; -1: none."""
-    both = promises + Steps(acts.at, acts.process, acts.instance, np.full(len(acts), NOT_KNOWN), acts.value)
+def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
+    """The highest ballot that each act's acceptor had promised by `until`, for its instance or all; -1 if none."""
+    both = promises + PaxosSteps(acts.at, acts.process, acts.instance, np.full(len(acts), NOT_KNOWN), acts.value)
     when = np.append(2 * promises.at, 2 * until + 1)
 
-    def highest(steps: Steps) -> Int64:
+    def highest(steps: PaxosSteps) -> Int64:
         order = order_by(steps.codes("process", "instance"), when)
         key, ballot = steps.codes("process", "instance", "ballot")[order], np.empty(len(steps), np.int64)
         top = np.maximum.accumulate(np.where(key == np.maximum.accumulate(key), np.arange(len(key)), 0))
@@ -225,43 +239,51 @@ def value_choice(paxos: Paxos) -> Finding:
     """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance has its value."""
     group, votes = paxos.acceptors, paxos.acceptances
     proposals, votes = paxos.proposals, votes[isin(votes.process, group.members)]
-    reasons = paxos.incomplete("paxos.accept", "paxos.accepted") + paxos.unvalued + (group.reason,) * bool(group.reason)
+    reasons = (
+        paxos.incomplete("paxos.accept", "paxos.accepted")
+        + paxos.missing_values
+        + ((group.reason,) if group.reason else ())
+    )
     if len(proposals) and not len(votes):
-        return Finding(0, reasons=reasons or ("no acceptance is recorded, so nothing can be said to bind a proposal",))
-    disputed = np.flatnonzero(paxos.disputed[proposals.instance])  # where all agree, nothing can be wrong
+        return Finding(
+            0,
+            reasons=reasons
+            or (Statement(Why.EVENTS_MISSING, "no acceptance is recorded, so nothing can be said to bind a proposal"),),
+        )
+    disputed = np.flatnonzero(paxos.disputed[proposals.instance])  # Nothing can be wrong where all agree.
     votes = votes[paxos.disputed[votes.instance]].first("instance", "ballot", "process", "value")
     absent = group.unnamed + int((group.members >= len(paxos.trace.processes)).sum())
-    found = choices(proposals[disputed], votes, group, absent)
+    choices = judge_proposals(proposals[disputed], votes, group, absent)
     answers = np.full(len(proposals), YES)
-    answers[disputed] = found.answers if group.declared and not group.reason else np.maximum(found.answers, MAYBE)
+    answers[disputed] = choices.answers if group.declared and not group.reason else np.maximum(choices.answers, MAYBE)
 
     def describe(case: int) -> Violation:
-        proposal, bound = proposals[[case]], found.binding[np.searchsorted(disputed, case)]
+        proposal, bound = proposals[[case]], choices.binding[np.searchsorted(disputed, case)]
         at, ballot, name = proposal.at[0], proposal.ballot[0], paxos.value_name(proposal.value[0])
         who = paxos.name(at) if proposal.process[0] < 0 else paxos.names[proposal.process[0]]
-        mine = found.votes[np.sort(bound)[::-1][: group.blocking]].by("process")
+        mine = choices.votes[np.sort(bound)[::-1][: group.blocking]].by("process")
         accepted = [
             {"acceptor": paxos.names[process], "ballot": int(number), "value": paxos.value_name(value)}
             for process, number, value in zip(mine.process, mine.ballot, mine.value, strict=True)
         ]
-        later = paxos.happened(np.full(len(mine), at), mine.at)  # the rule is about lower ballots, not earlier ones
+        later = paxos.happened(np.full(len(mine), at), mine.at)  # The rule is about lower ballots, not earlier ones.
         held = [
             f"{listed([paxos.names[process] for process in alike.process])} {'' if later.any() else 'had '}accepted "
-            f"{shown(paxos.value_name(alike.value[0]))} (ballot {alike.ballot[0]})"
+            f"{abbreviate(paxos.value_name(alike.value[0]))} (ballot {alike.ballot[0]})"
             for alike in mine.per("ballot", "value")
         ]
         events = [(a, f"accepts {e['value']}, ballot {e['ballot']}") for a, e in zip(mine.at, accepted, strict=True)]
         return paxos.violation(
             "value-not-left-by-a-quorum",
-            f"{who} used {shown(name)} for ballot {ballot}{paxos.where(proposal)}, though {listed(held)}. "
+            f"{who} used {abbreviate(name)} for ballot {ballot}{paxos.where(proposal)}, though {listed(held)}. "
             f"Every majority of the {group.count} acceptors includes {'it' if len(mine) == 1 else 'one of these'}.",
-            paxos.story([*events, (at, f"proposal of ballot {ballot} with {name}")]),
+            paxos.order_witness([*events, (at, f"proposal of ballot {ballot} with {name}")]),
             facts={**paxos.about(proposal), "ballot": ballot, "value": name, "accepted": accepted},
         )
 
-    why = "of too many acceptors it is not recorded what they had accepted"
+    why = Statement(Why.EVENTS_MISSING, "of too many acceptors it is not recorded what they had accepted")
     if not group.declared:
-        why = "how many acceptors there are is not recorded (paxos.acceptors, or n)"
+        why = Statement(Why.UNDECLARED, "how many acceptors there are is not recorded (paxos.acceptors, or n)")
     certain = np.full(len(proposals), True)
     return every(proposals, answers, describe, why, certain=certain, reasons=reasons, rests_on=group.rests_on)
 
@@ -274,113 +296,118 @@ def quorums(paxos: Paxos) -> Finding:
     learned = paxos.own(paxos.learned).first("process", "instance", "value").by("at")
     if group.reason:
         return Finding(0, reasons=(group.reason,))
-    answers = np.append(_promised(paxos, requests), _accepted(paxos, learned))
+    answers = np.append(_majority_promised(paxos, requests), _majority_accepted(paxos, learned))
     cases = requests + learned
 
     def describe(case: int) -> Violation:
-        return (
-            _describe_request(paxos, requests[[case]])
-            if case < len(requests)
-            else _describe_learned(paxos, cases[[case]])
-        )
+        if case < len(requests):
+            return _describe_request(paxos, requests[[case]])
+        return _describe_learned(paxos, cases[[case]])
 
-    why = "who had promised, or accepted, by then is not recorded"
+    why = Statement(Why.EVENTS_MISSING, "who had promised, or accepted, by then is not recorded")
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
     return every(cases, answers, describe, why, reasons=reasons, rests_on=group.rests_on)
 
 
-def _promised(paxos: Paxos, requests: Steps) -> Answers:
-    """Whether a majority had promised, as far as each proposer knew."""
+def _majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
+    """Whether each proposer knew that a majority had promised."""
     heard = paxos.named("paxos.promise") & paxos.kind(Kind.RECEIVE)
-    lost = (paxos.speaker < 0) | (paxos.instance == MISSING) | (paxos.ballot < 0)
+    lost = (paxos.actor < 0) | (paxos.instance == MISSING) | (paxos.ballot < 0)
     begun = paxos.own(paxos.begun)
     since = requests.among(begun, "process", "instance", "ballot") | paxos.starts[requests.process]
     since |= requests.among(begun[begun.instance == ALL], "process", "ballot")
-    hears = (paxos.shows(heard) & ~paxos.shows(heard & lost))[requests.process] & since
-    records = partial(paxos.records_answers, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun)
-    return _by_quorum(paxos, requests, paxos.promises, ("instance", "ballot"), records, hears)
+    records_responses = (paxos.shows(heard) & ~paxos.shows(heard & lost))[requests.process] & since
+    records = partial(paxos.records_requested_steps, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun)
+    return _by_quorum(paxos, requests, paxos.promises, ("instance", "ballot"), records, records_responses)
 
 
-def _accepted(paxos: Paxos, learned: Steps) -> Answers:
-    """Whether a majority had accepted each value learned, under one ballot; be it one of which nothing is recorded."""
+def _majority_accepted(paxos: Paxos, learned: PaxosSteps) -> Answers:
+    """Whether a majority had accepted each learned value under one ballot, which may be unrecorded."""
     votes, on = paxos.acceptances, ("instance", "ballot", "value")
-    records = partial(paxos.records_answers, votes, "paxos.accept", "paxos.accepted", paxos.requests)
+    records = partial(paxos.records_requested_steps, votes, "paxos.accept", "paxos.accepted", paxos.requests)
     which, of = learned.join(paxos.proposals, "instance", "value")
     answers, cases = np.full(len(learned), NO), replace(learned[which], ballot=paxos.proposals.ballot[of])
     np.maximum.at(answers, which, _by_quorum(paxos, cases, votes, on, records, np.full(len(cases), False)))
     rest = np.flatnonzero(answers == NO)
     unseen = replace(learned[rest], ballot=np.full(len(rest), NOT_KNOWN))
     answers[rest] = _by_quorum(paxos, unseen, votes, on, records, np.full(len(rest), False))
-    return unless(len(paxos.unvalued) > 0, answers)
+    return unless(len(paxos.missing_values) > 0, answers)
 
 
 def _by_quorum(
-    paxos: Paxos, cases: Steps, steps: Steps, on: tuple[str, ...], records: Callable[[], Bool], hears: Bool
+    paxos: Paxos,
+    cases: PaxosSteps,
+    steps: PaxosSteps,
+    on: tuple[str, ...],
+    records: Callable[[], Bool],
+    records_responses: Bool,
 ) -> Answers:
-    """Whether a majority of acceptors had taken a step for a ballot before each case.
+    """Whether a majority of acceptors had taken a step for the ballot before each case.
 
-    records: shape (names,): acceptors that record the steps that others ask them for.
-    hears: which cases' processes record what they hear of such steps, so that they knew of no others.
+    records: returns, with shape (names,), the acceptors that record the steps that others request.
+    records_responses: the cases whose process records every response, so that it knew of no other steps.
     """
     group, answers = paxos.acceptors, np.full(len(cases), YES)
     heard, own = np.zeros((len(cases), len(paxos.names)), np.bool_), paxos.own(steps).first("process", *on)
-    for start in range(0, len(cases), BLOCK):
-        case, step = _pairs(cases[start : start + BLOCK], own, *on)
+    for start in range(0, len(cases), CASES_PER_BLOCK):
+        case, step = _pairs(cases[start : start + CASES_PER_BLOCK], own, *on)
         known = paxos.known.precedes(own.at[step], cases.at[start + case])
         heard[start + case[known], own.process[step[known]]] = True
     left = np.flatnonzero(heard[:, group.members].sum(axis=1) < group.majority)
     if len(left):
-        votes = _votes(paxos, cases[left], steps, on, records(), hears[left])
+        votes = _votes(paxos, cases[left], steps, on, records(), records_responses[left])
         answers[left] = quorum(votes, group.majority)
     return answers if group.declared else np.maximum(answers, MAYBE)
 
 
-def _votes(paxos: Paxos, cases: Steps, steps: Steps, on: tuple[str, ...], records: Bool, hears: Bool) -> Answers:
-    """Shape (cases, acceptors and one more): who had taken the step; see `_by_quorum`."""
+def _votes(
+    paxos: Paxos, cases: PaxosSteps, steps: PaxosSteps, on: tuple[str, ...], records: Bool, records_responses: Bool
+) -> Answers:
+    """Shape (cases, acceptors + 1): who had taken the step; see `_by_quorum`."""
     group, number = paxos.acceptors, np.arange(len(cases))
     case, step = _pairs(cases, steps, *on)
     who, at = steps.process[step], steps.at[step]
     votes = np.where(paxos.records_until(cases.at, records), NO, MAYBE)
-    for answer_, so in ((MAYBE, ~paxos.happened(cases.at[case], at)), (YES, paxos.happened(at, cases.at[case]))):
-        votes[case[so], who[so]] = answer_
+    for value, holds in ((MAYBE, ~paxos.happened(cases.at[case], at)), (YES, paxos.happened(at, cases.at[case]))):
+        votes[case[holds], who[holds]] = value
     heard, known = np.zeros(votes.shape, np.bool_), paxos.known.precedes(at, cases.at[case])
     heard[case[known], who[known]] = True
-    votes[hears[:, None] & ~heard] = NO
-    # The step of the ballot's own proposer need not be recorded; who may be an acceptor that is not known by name
+    votes[records_responses[:, None] & ~heard] = NO
+    # A proposer's step for its own ballot need not be recorded, and the proposer may be an unnamed acceptor.
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")
-    unheard = ~hears[case] | (proposers.process[of] == cases.process[case])  # of another's it would have heard
+    unheard = ~records_responses[case] | (proposers.process[of] == cases.process[case])  # It would know of another's.
     case, of = case[unheard], of[unheard]
     votes[case, proposers.process[of]] = np.maximum(votes[case, proposers.process[of]], MAYBE)
     named = isin(number, case[isin(proposers.process[of], group.members)])
     nameless = (cases.ballot >= 0) & ~named & ((group.unnamed > 0) | ~isin(number, case))
-    unnamed = np.repeat(np.where(hears, NO, MAYBE)[:, None], group.unnamed, axis=1)
+    unnamed = np.repeat(np.where(records_responses, NO, MAYBE)[:, None], group.unnamed, axis=1)
     return np.hstack([votes[:, group.members], unnamed, np.where(nameless, MAYBE, NO)[:, None]])
 
 
-def _pairs(cases: Steps, steps: Steps, *on: str) -> tuple[Int64, Int64]:
-    """As `Facts.joined`, with the steps for all instances as well."""
+def _pairs(cases: PaxosSteps, steps: PaxosSteps, *on: str) -> tuple[Int64, Int64]:
+    """Like `Facts.join`, but a step for all instances matches every instance."""
     case, step = cases.join(steps, *on)
     for_all = np.flatnonzero(steps.instance == ALL)
     others, of = cases.join(steps[for_all], "ballot")
     return np.append(case, others), np.append(step, for_all[of])
 
 
-def _describe_request(paxos: Paxos, request: Steps) -> Violation:
+def _describe_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     group, ballot, name = paxos.acceptors, request.ballot[0], paxos.name(request.at[0])
     mine = paxos.promises[(paxos.promises.ballot == ballot) & isin(paxos.promises.instance, [request.instance[0], ALL])]
     mine = mine[isin(mine.process, group.members) & paxos.known.includes(mine.at, request.at[0])].first("process")
     promised = [paxos.names[process] for process in mine.process]
     return paxos.violation(
         "proposed-without-quorum",
-        f"{name} sent an accept request of ballot {ballot}{paxos.where(request)} when {_few(promised)} had "
+        f"{name} sent an accept request of ballot {ballot}{paxos.where(request)} when {_only(promised)} had "
         f"promised it; it needs {group.majority} of {group.count}.",
         [*((at, f"promises ballot {ballot}") for at in mine.at), (request.at[0], paxos.text(request.at[0]))],
         facts={**paxos.about(request), "ballot": ballot, "promised": promised, "needed": group.majority},
     )
 
 
-def _describe_learned(paxos: Paxos, learned: Steps) -> Violation:
+def _describe_learned(paxos: Paxos, learned: PaxosSteps) -> Violation:
     group, votes, at = paxos.acceptors, paxos.acceptances, learned.at[0]
     votes = votes[votes.among(learned, "instance", "value") & isin(votes.process, group.members)]
     votes = votes[paxos.happened(votes.at, np.full(len(votes), at))].first("ballot", "process")
@@ -390,19 +417,19 @@ def _describe_learned(paxos: Paxos, learned: Steps) -> Violation:
     under = f" under ballot {best.ballot[0]}" if len(best) else ""
     return paxos.violation(
         "learned-without-quorum",
-        f"{paxos.name(at)} learned that {shown(name)} is chosen{paxos.where(learned)} when "
-        f"{_few(accepted)} had accepted it{under}; it needs {group.majority} of {group.count}.",
+        f"{paxos.name(at)} learned that {abbreviate(name)} is chosen{paxos.where(learned)} when "
+        f"{_only(accepted)} had accepted it{under}; it needs {group.majority} of {group.count}.",
         [*((a, f"accepts {name}") for a in best.at), (at, f"learns that {name} is chosen")],
         facts={**paxos.about(learned), "value": name, "accepted": accepted, "needed": group.majority},
     )
 
 
-def _few(names: list[str]) -> str:
+def _only(names: list[str]) -> str:
     return f"only {listed(names)}" if names else "nobody"
 
 
-def shown(name: str, limit: int = 60) -> str:
-    """A value in a sentence; a long one shortened."""
+def abbreviate(name: str, limit: int = 60) -> str:
+    """Shortens a long value for use in a sentence."""
     return name if len(name) <= limit else f"{name[:limit]}..."
 
 
@@ -411,11 +438,11 @@ def shown(name: str, limit: int = 60) -> str:
 
 @paxos_rule("paxos.unique-ballot", "ballot", method="ballots by instance")
 def unique_ballot(paxos: Paxos) -> Finding:
-    """In one instance, a ballot belongs to one proposer, is begun once and has one value."""
+    """In one instance, a ballot belongs to one proposer, is started once, and has one value."""
     proposers = (paxos.begun + paxos.requests).first("instance", "ballot", "process")
     proposers = proposers[proposers.process >= 0]
     for_all, for_one = proposers[proposers.instance == ALL], proposers[proposers.instance != ALL]
-    which, of = for_one.join(for_all, "ballot")  # who proposes in an instance began that ballot for all
+    which, of = for_one.join(for_all, "ballot")  # A proposer in one instance may have started that ballot for all.
     proposers += replace(for_all[of], instance=for_one.instance[which])
     values = paxos.proposals
     nobody, nothing = np.full(len(values), NOT_KNOWN), np.full(len(proposers), NOT_KNOWN)
@@ -427,14 +454,14 @@ def unique_ballot(paxos: Paxos) -> Finding:
     again = ballots.facts[ballots.bounds[:-1]].among(twice, "instance", "ballot")
     broken = ballots.where(ballots.differ("value", "process") | again)
 
-    def describe(ballot: Steps) -> Violation:
+    def describe(ballot: PaxosSteps) -> Violation:
         number, where, restarts = ballot.ballot[0], paxos.where(ballot), np.empty(0, np.int64)
         facts = {**paxos.about(ballot), "ballot": number}
         one_ballot = ballot.per("ballot")
         if one_ballot.differ("value")[0]:
             anomaly, pair = "ballot-with-two-values", first_difference(ballot, "value")[1]
             names = [paxos.value_name(value) for value in pair.value]
-            summary = f"Ballot {number}{where} carries two values, {shown(names[0])} and {shown(names[1])}."
+            summary = f"Ballot {number}{where} carries two values, {abbreviate(names[0])} and {abbreviate(names[1])}."
             facts |= {"values": names}
         elif one_ballot.differ("process")[0]:
             anomaly, pair = "ballot-of-two-proposers", first_difference(ballot, "process")[1]
@@ -451,7 +478,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
             summary = f"{name} began ballot {number}{where} twice. A proposer never uses a number again.{forgot}"
             facts |= {"proposers": [name]}
         events = [(at, paxos.text(at)) for at in (pair.at[0], *restarts, pair.at[1])]
-        return paxos.violation(anomaly, summary, paxos.story(events), facts=facts, rivals=pair.at)
+        return paxos.violation(anomaly, summary, paxos.order_witness(events), facts=facts, rivals=pair.at)
 
     reasons = paxos.incomplete("paxos.start_ballot", "paxos.prepare", "paxos.accept", "paxos.accepted")
     return Finding(len(ballots), broken, describe, lambda: broken, reasons=reasons)

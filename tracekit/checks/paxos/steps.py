@@ -1,4 +1,4 @@
-"""What a recording says of Paxos: the steps of proposers, acceptors and learners, and who records which of them."""
+"""The steps of Paxos proposers, acceptors and learners in a recording, and which processes record which steps."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
 from tracekit.rules.facts import NOT_KNOWN, Facts
@@ -21,26 +22,28 @@ from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 ALL = NOT_KNOWN
-"""As an instance: all of them, as of one promise for a whole log."""
+"""In place of an instance: all instances, as in one promise for a whole log."""
 MISSING = ALL - 1
-"""As an instance: one that the event does not name."""
+"""In place of an instance: the event does not name its instance."""
 
 FIELDS = ("instance", "ballot", "value", "promised", "accepted_ballot", "accepted_value", "last_ballot", "last_value",
           "acceptors")  # fmt: skip
-STEPS = 500
-"""Steps of one sort that a picture takes into account."""
+MAX_PICTURED = 500
+"""The most steps of one sort that a picture shows."""
 OF_ONE_INSTANCE = ("paxos.accept", "paxos.accepted", "paxos.learn", "paxos.chosen")
-"""Events that are about a single instance; those of phase 1 may be about all."""
+"""Events that are always about a single instance. Those of phase 1 may be about all."""
 
 
 @immutable
-class Steps(Facts):
-    """Who did what, one sort of steps a relation: promised a ballot, accepted a proposal, learned a value.
+class PaxosSteps(Facts):
+    """Steps of one sort, such as promising a ballot, accepting a proposal or learning a value.
 
     Attributes
     ----------
-    process: whose step it is: at the receipt of a message, that of its sender.
-    instance: a code, or `ALL`; ballot: the number of the proposal; value: a code.
+    process: who took the step. At the receipt of a message, that is the sender.
+    instance: a code, or `ALL`.
+    ballot: the proposal number.
+    value: a code.
     """
 
     process: Int64
@@ -51,47 +54,50 @@ class Steps(Facts):
 
 @immutable
 class Acceptors:
-    """Who accepts; a majority is a quorum.
+    """The acceptors. A majority of them is a quorum.
 
     Attributes
     ----------
-    members: codes of those that are known by name; unnamed: how many more there are.
-    declared: whether the run says who they are, or how many; else there may be more.
-    reason: why they are not known.
+    members: the codes of those that are known by name.
+    unnamed: how many more there are.
+    declared: whether the run says who they are, or how many. If not, there may be more.
+    reason: why they are not known, or None.
     """
 
     members: Int64
     unnamed: int
     declared: bool
-    reason: str = ""
+    reason: Statement | None = None
 
     @property
     def count(self) -> int:
-        """All of them."""
+        """How many acceptors there are."""
         return len(self.members) + self.unnamed
 
     @property
     def majority(self) -> int:
-        """How many are a quorum."""
+        """The size of a quorum."""
         return self.count // 2 + 1
 
     @property
     def blocking(self) -> int:
-        """How many it takes that every quorum includes one of them."""
+        """The size of the smallest set that intersects every quorum."""
         return self.count - self.majority + 1
 
     @property
-    def rests_on(self) -> tuple[str, ...]:
-        """What a verdict supposes."""
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumptions about who the acceptors are."""
+        if self.declared or not len(self.members):
+            return ()
         return (
-            ()
-            if self.declared or not len(self.members)
-            else (f"acceptors: the {len(self.members)} that promise, accept or are asked to (assumed)",)
+            Statement(
+                Assumed.MEMBERS, f"acceptors: the {len(self.members)} that promise, accept or are asked to (assumed)"
+            ),
         )
 
 
 class Paxos(Timeline):
-    """The steps that events tell of."""
+    """The steps that the events of a run show."""
 
     names_from = ("peer", "paxos.acceptors")
 
@@ -101,36 +107,36 @@ class Paxos(Timeline):
         self.proposed, self.ballot = self._values("value"), self.numbers("paxos.ballot")
 
     def _values(self, name: str) -> Int64:
-        """A column of values: codes that all such columns share."""
+        """A column of values, in codes that all such columns share."""
         return self.values(f"paxos.{name}", lambda text: self._codes.setdefault(text, len(self._codes)))
 
     def value_name(self, code: int | np.integer[Any]) -> str:
-        """A value by its code."""
+        """The value that a code stands for."""
         return list(self._codes)[int(code)]
 
     @property
     def promised(self) -> Int64:
-        """By place the acceptor's state: what it has promised."""
+        """By position, the ballot that the acceptor has promised."""
         return self.numbers("paxos.promised")
 
     @property
     def accepted_ballot(self) -> Int64:
-        """By place the acceptor's state: which proposal it has accepted last."""
+        """By position, the ballot that the acceptor accepted last."""
         return self.numbers("paxos.accepted_ballot")
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Ballot by ballot, what was proposed, and what each acceptor promised and accepted."""
-        table, instance = Table(self, places), int(self.instance[places[-1]])
-        told = (
+        table, instance = Table(self, positions), int(self.instance[positions[-1]])
+        sorts = (
             (self.proposals, "proposes", "proposal"),
             (self.promises, "promises", ""),
             (self.acceptances, "accepts", ""),
             (self.learned, "learns", ""),
         )
         ballots: list[int] = []
-        for steps, verb, row in told:
+        for steps, verb, row in sorts:
             here = steps[isin(steps.instance, (instance, ALL)) & (steps.ballot >= 0)]
-            here = here.first("process", "ballot", "value").by("ballot", "process")[:STEPS]
+            here = here.first("process", "ballot", "value").by("ballot", "process")[:MAX_PICTURED]
             ballots += here.ballot.tolist()
             for at, process, ballot, value in zip(here.at, here.process, here.ballot, here.value, strict=True):
                 what = "" if value < 0 or verb == "promises" else f" {self.value_name(value)}"
@@ -144,17 +150,17 @@ class Paxos(Timeline):
     # What events are about
 
     @cached_property
-    def speaker(self) -> Int64:
-        """Whose step an event tells of: at a receipt that of the sender; -1 not known."""
+    def actor(self) -> Int64:
+        """Whose step each event shows, which at a receipt is the sender; -1 if unknown."""
         nobody = self.named("paxos.prepare", "paxos.accept") & ~self.kind(Kind.SEND, Kind.RECEIVE)
         return np.where(nobody, NOT_KNOWN, np.where(self.kind(Kind.RECEIVE), self.peer, self.process))
 
     @cached_property
     def instance(self) -> Int64:
-        """By place a code; `ALL` or `MISSING` where the event names none.
+        """By position, the code of the instance; `ALL` or `MISSING` if the event names none.
 
-        It is about all only where its process names instances at other events, or where somebody who does so has none
-        for that ballot either.
+        An event is about all instances only if its process names instances elsewhere, or if a process that does so also
+        omits the instance for the same ballot.
         """
         codes = self.values("paxos.instance")
         if self.gaps.field_skipped("paxos.instance"):
@@ -168,146 +174,160 @@ class Paxos(Timeline):
         return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
 
     @cached_property
-    def _legible(self) -> Bool:
-        """Events that can be read: none where a field has another type, as 17 and 17.0 would look like two values."""
+    def _usable(self) -> Bool:
+        """The events that can be used. A field of the wrong type rules out all: 17 and 17.0 would be two values."""
         return ~self.kind(Kind.FAULT) & (not self._unreadable)
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Fields of another type."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports fields of the wrong type."""
         return self._unreadable
 
     @cached_property
-    def _unreadable(self) -> tuple[str, ...]:
+    def _unreadable(self) -> tuple[Statement, ...]:
         columns = (f"paxos.{name}" for name in FIELDS)
         return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
 
     # Steps
 
-    def _steps(self, events: Bool, who: Int64, ballot: Int64, value: Int64) -> Steps:
-        at = np.flatnonzero(events & self._legible & (self.instance > MISSING))
-        return Steps(at, who[at], self.instance[at], ballot[at], value[at])
+    def _steps(self, events: Bool, who: Int64, ballot: Int64, value: Int64) -> PaxosSteps:
+        at = np.flatnonzero(events & self._usable & (self.instance > MISSING))
+        return PaxosSteps(at, who[at], self.instance[at], ballot[at], value[at])
 
-    def _told(self, name: str, state: Int64) -> Steps:
-        """Steps that events of a name tell of, messages at both ends; without those of which the state there does."""
-        events = self.named(name) & (self.ballot >= 0) & (self.speaker >= 0)
-        return self._steps(events & (self.kind(Kind.RECEIVE) | (state < 0)), self.speaker, self.ballot, self.proposed)
+    def _announced(self, name: str, state: Int64) -> PaxosSteps:
+        """The steps shown by events with this name, at both ends of a message, unless the local state shows them."""
+        events = self.named(name) & (self.ballot >= 0) & (self.actor >= 0)
+        return self._steps(events & (self.kind(Kind.RECEIVE) | (state < 0)), self.actor, self.ballot, self.proposed)
 
     @cached_property
-    def promises(self) -> Steps:
-        """By the state of acceptors, or by messages."""
+    def promises(self) -> PaxosSteps:
+        """Promises, as shown by acceptor state or by messages."""
         promised = self.promised
         state = self._steps(promised >= 0, self.process, promised, self.proposed)
-        return state + self._told("paxos.promise", promised)
+        return state + self._announced("paxos.promise", promised)
 
     @cached_property
-    def accepted_states(self) -> Steps:
-        """Proposals that acceptors are recorded to have accepted last."""
+    def accepted_states(self) -> PaxosSteps:
+        """Acceptances, as shown by acceptor state."""
         ballot = self.accepted_ballot
-        found = self._steps(ballot >= 0, self.process, ballot, self._values("accepted_value"))
-        return found[found.instance >= 0]
+        steps = self._steps(ballot >= 0, self.process, ballot, self._values("accepted_value"))
+        return steps[steps.instance >= 0]
 
     @cached_property
-    def accepted_messages(self) -> Steps:
-        """Acceptances that an acceptor tells of, to others or to itself."""
-        found = self._told("paxos.accepted", self.accepted_ballot)
-        return found[found.instance >= 0]
+    def accepted_messages(self) -> PaxosSteps:
+        """Acceptances that an acceptor announces, to others or to itself."""
+        steps = self._announced("paxos.accepted", self.accepted_ballot)
+        return steps[steps.instance >= 0]
 
     @cached_property
-    def acceptances(self) -> Steps:
-        """All that were accepted: by states, by messages and by reports in promises. One without its value has that of
-        its ballot, where it is known."""
+    def acceptances(self) -> PaxosSteps:
+        """All acceptances, as shown by state, by messages, and by reports in promises.
+
+        One without a value gets the value of its ballot, if that is known.
+        """
         last = self.numbers("paxos.last_ballot")
-        reports = self.named("paxos.promise") & (last >= 0) & (self.speaker >= 0)
-        reported = self._steps(reports, self.speaker, last, self._values("last_value"))
-        found = self.accepted_states + self.accepted_messages + reported[reported.instance >= 0]
-        lacking = np.flatnonzero(found.value < 0)
+        reports = self.named("paxos.promise") & (last >= 0) & (self.actor >= 0)
+        reported = self._steps(reports, self.actor, last, self._values("last_value"))
+        steps = self.accepted_states + self.accepted_messages + reported[reported.instance >= 0]
+        lacking = np.flatnonzero(steps.value < 0)
         if not len(lacking):
-            return found
-        ballots = (self.requests + found[found.value >= 0]).per("instance", "ballot")
+            return steps
+        ballots = (self.requests + steps[steps.value >= 0]).per("instance", "ballot")
         known = ballots.where(~ballots.differ("value")).facts.first("instance", "ballot")
-        which, of = found[lacking].join(known, "instance", "ballot")
-        value = found.value.copy()
+        which, of = steps[lacking].join(known, "instance", "ballot")
+        value = steps.value.copy()
         value[lacking[which]] = known.value[of]
-        return replace(found, value=value)
+        return replace(steps, value=value)
 
     @cached_property
-    def requests(self) -> Steps:
-        """Accept requests by proposer, who may not be known; those sent before those received."""
-        found = self._steps(self.named("paxos.accept"), self.speaker, self.ballot, self.proposed)
-        found = found[(found.instance >= 0) & (found.ballot >= 0) & (found.value >= 0)]
-        return found[order_by(self.kind(Kind.RECEIVE)[found.at])]
+    def requests(self) -> PaxosSteps:
+        """Accept requests, sends before receives. The proposer may be unknown."""
+        steps = self._steps(self.named("paxos.accept"), self.actor, self.ballot, self.proposed)
+        steps = steps[(steps.instance >= 0) & (steps.ballot >= 0) & (steps.value >= 0)]
+        return steps[order_by(self.kind(Kind.RECEIVE)[steps.at])]
 
     @cached_property
-    def proposals(self) -> Steps:
-        """Every proposal that is requested or accepted, once: where it is sent, else received, else accepted."""
+    def proposals(self) -> PaxosSteps:
+        """Each proposal once: where it is sent, else where it is received, else where it is accepted."""
         key = ("instance", "ballot", "value")
         accepted = self.acceptances[self.acceptances.value >= 0]
         return (self.requests.first(*key) + accepted.first(*key)).first(*key)
 
     @cached_property
-    def values_used(self) -> Steps:
-        """Every value that is proposed or learned in an instance, once."""
+    def values_used(self) -> PaxosSteps:
+        """Each value that is proposed or learned in an instance, once."""
         return (self.proposals + self.learned.first("instance", "value")).first("instance", "value")
 
     @cached_property
     def disputed(self) -> Bool:
-        """By instance: whether it has several values. Where all agree, much need not be looked at."""
+        """By instance, whether it has several values. Most rules can skip the instances that do not."""
         instances = self.values_used.per("instance")
-        found = np.zeros(int(self.instance.max(initial=0)) + 1, np.bool_)
-        found[instances.facts.instance[instances.bounds[:-1][instances.differ("value")]]] = True
-        return found
+        disputed = np.zeros(int(self.instance.max(initial=0)) + 1, np.bool_)
+        disputed[instances.facts.instance[instances.bounds[:-1][instances.differ("value")]]] = True
+        return disputed
 
     @cached_property
-    def begun(self) -> Steps:
-        """Ballots begun and prepare requests, by proposer."""
-        events = self.named("paxos.start_ballot", "paxos.prepare") & (self.ballot >= 0) & (self.speaker >= 0)
-        return self._steps(events, self.speaker, self.ballot, self.proposed)
+    def begun(self) -> PaxosSteps:
+        """Started ballots and prepare requests."""
+        events = self.named("paxos.start_ballot", "paxos.prepare") & (self.ballot >= 0) & (self.actor >= 0)
+        return self._steps(events, self.actor, self.ballot, self.proposed)
 
     @cached_property
-    def learned(self) -> Steps:
-        """Values learned, or told to be chosen."""
-        events = self.named("paxos.learn", "paxos.chosen") & (self.proposed >= 0) & (self.speaker >= 0)
-        found = self._steps(events, self.speaker, self.ballot, self.proposed)
-        return found[found.instance >= 0]
+    def learned(self) -> PaxosSteps:
+        """Values that are learned, or announced as chosen."""
+        events = self.named("paxos.learn", "paxos.chosen") & (self.proposed >= 0) & (self.actor >= 0)
+        steps = self._steps(events, self.actor, self.ballot, self.proposed)
+        return steps[steps.instance >= 0]
 
     @cached_property
-    def submitted(self) -> Steps:
-        """Values put forward, for an instance or for any."""
-        at = np.flatnonzero(self.named("paxos.submit") & self._legible & (self.proposed >= 0))
+    def submitted(self) -> PaxosSteps:
+        """Values submitted for one instance, or for any."""
+        at = np.flatnonzero(self.named("paxos.submit") & self._usable & (self.proposed >= 0))
         instance = np.maximum(self.instance[at], ALL)
-        return Steps(at, self.process[at], instance, self.ballot[at], self.proposed[at])
+        return PaxosSteps(at, self.process[at], instance, self.ballot[at], self.proposed[at])
 
-    def own(self, steps: Steps) -> Steps:
-        """Those that are recorded at the process that took them."""
+    def own(self, steps: PaxosSteps) -> PaxosSteps:
+        """The steps that are recorded by the process that took them."""
         return steps[self.process[steps.at] == steps.process]
 
-    def incomplete(self, *names: str) -> tuple[str, ...]:
-        """Reasons where events of some names lack a field without which they say nothing."""
-        events = self.named(*names) & self._legible
+    def incomplete(self, *names: str) -> tuple[Statement, ...]:
+        """One reason for each essential field that some event with one of these names lacks."""
+        events = self.named(*names) & self._usable
         lacking = {
             "paxos.instance": events & (self.instance == MISSING) & ~self.named("paxos.submit"),
             "paxos.ballot": events & (self.ballot < 0) & ~self.named("paxos.learn", "paxos.submit", "paxos.chosen"),
             "paxos.value": events & (self.proposed < 0) & self.named("paxos.accept", "paxos.learn", "paxos.submit"),
         }
-        return tuple(f"{field} is missing at {self._some(where)}" for field, where in lacking.items() if where.any())
+        return tuple(
+            Statement(Why.FIELD_MISSING, f"{field} is missing at {self._name_events(where)}")
+            for field, where in lacking.items()
+            if where.any()
+        )
 
-    def _some(self, events: Bool) -> str:
-        """``n2:14 and 3 more events``."""
+    def _name_events(self, events: Bool) -> str:
+        """Names some events: ``n2:14 and 3 more events``."""
         at = np.flatnonzero(events)
         first = self.event(at[np.argmin(self.rows[at])])
         return first + (f" and {count(len(at) - 1, 'more event')}" if len(at) > 1 else "")
 
     @cached_property
-    def unvalued(self) -> tuple[str, ...]:
-        """A reason where it is not known which value was accepted."""
+    def missing_values(self) -> tuple[Statement, ...]:
+        """A reason if some acceptance has no known value."""
         lacking = self.acceptances[self.acceptances.value < 0]
         at = isin(np.arange(len(self.rows)), lacking.at)
-        return (f"which value was accepted is missing at {self._some(at)} (paxos.value)",) if len(lacking) else ()
+        return (
+            (
+                Statement(
+                    Why.FIELD_MISSING, f"which value was accepted is missing at {self._name_events(at)} (paxos.value)"
+                ),
+            )
+            if len(lacking)
+            else ()
+        )
 
-    # In words
+    # Descriptions
 
-    def story(self, events: list[tuple[Any, str]]) -> list[tuple[Any, str]]:
-        """Places of a witness with their words, so that the last one happened before none of the others.
+    def order_witness(self, events: list[tuple[Any, str]]) -> list[tuple[Any, str]]:
+        """Reorders a witness so that its last event does not happen before any of the others.
 
         The rules order steps by ballot, which need not be the order in which they were taken.
         """
@@ -318,18 +338,18 @@ class Paxos(Timeline):
         return [*(event for event in events if event is not last), last]
 
     def listed_names(self, processes: Int64) -> str:
-        """``n1, n2 and n3``; empty for nobody."""
+        """Lists processes: ``n1, n2 and n3``. Empty if there are none."""
         return listed([self.names[process] for process in processes]) if len(processes) else ""
 
-    def where(self, steps: Steps) -> str:
-        """`` in instance 3``; nothing where there is one instance, or all are meant."""
+    def where(self, steps: PaxosSteps) -> str:
+        """The phrase `` in instance 3``; empty if there is only one instance, or all are meant."""
         return f" in instance {name}" if (name := self._instance_name(steps)) else ""
 
-    def about(self, steps: Steps) -> dict[str, str]:
-        """The instance, as a fact."""
+    def about(self, steps: PaxosSteps) -> dict[str, str]:
+        """The instance, as a fact of a violation."""
         return {"instance": name} if (name := self._instance_name(steps)) else {}
 
-    def _instance_name(self, steps: Steps) -> str:
+    def _instance_name(self, steps: PaxosSteps) -> str:
         known = self.present("paxos.instance")[steps.at[0]] and steps.instance[0] >= 0
         return str(self.value("paxos.instance", steps.at[0])) if known else ""
 
@@ -337,19 +357,23 @@ class Paxos(Timeline):
 
     @cached_property
     def acceptors(self) -> Acceptors:
-        """Those that the run names; else as many as it has processes, or those that promise, accept or are asked to."""
+        """Those that the run names; else those that promise, accept or are asked to, padded to the run's `n`."""
         lists = [] if self._unreadable else self.groups("paxos.acceptors")[1]
         if lists:
             members = np.array(lists[0][0], np.int64)
             if len(lists) > 1:
-                return Acceptors(members, 0, True, "paxos.acceptors is not the same everywhere")
-            return Acceptors(members, 0, True, "" if len(members) else "paxos.acceptors names nobody")
+                return Acceptors(
+                    members, 0, True, Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere")
+                )
+            return Acceptors(
+                members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors names nobody")
+            )
         asked = self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
         acting = (self.promises.process, self.acceptances.process, self.peer[asked])
         members, declared = unique(np.concatenate(acting)), self.trace.run.n
         return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)
 
-    # Who would have recorded a step
+    # Which processes would have recorded a step
 
     @cached_property
     def known(self) -> Past:
@@ -357,7 +381,7 @@ class Paxos(Timeline):
         return Past(self, unique(self.process), {}, messages_only=True)
 
     def happened(self, first: Int64, second: Int64) -> Bool:
-        """Whether events were before others, or are the same, pair by pair, whoever knew of it."""
+        """Whether each event of `first` is its counterpart or came before it, even if no message links them."""
         if not len(self.time_rank):
             return self.known.precedes(first, second)
         before: Bool = self.time_rank[first] <= self.time_rank[second]
@@ -369,21 +393,22 @@ class Paxos(Timeline):
         return self.starts_with("paxos.init", "smr.init")
 
     def records_until(self, at: Int64, records: Bool) -> Bool:
-        """Shape (events, names): processes of which all events of a sort are recorded that were before an event.
+        """Shape (events, names): the processes that recorded every event of a sort that came before each event.
 
-        Nothing is cut off before or after: the process records its start (paxos.init), and goes on after the event.
-        records: shape (names,): those that demonstrably record the sort.
+        Such a log has its start (paxos.init) and continues past the event, so nothing relevant was cut.
+
+        records: shape (names,): the processes that are known to record that sort.
         """
         ends = np.maximum(self.execution.program_order.starts[1:] - 1, 0)
-        found = np.zeros((len(at), len(self.names)), np.bool_)
+        reaches = np.zeros((len(at), len(self.names)), np.bool_)
         goes_on = self.happened(np.repeat(at, len(ends)), np.tile(ends, len(at)))
-        found[:, : len(ends)] = goes_on.reshape(len(at), len(ends))
-        return found & records & self.starts
+        reaches[:, : len(ends)] = goes_on.reshape(len(at), len(ends))
+        return reaches & records & self.starts
 
-    def records_answers(self, steps: Steps, request: str, answer: str, asked: Steps) -> Bool:
-        """Shape (names,): acceptors that record the steps that others ask them for.
+    def records_requested_steps(self, steps: PaxosSteps, request: str, answer: str, asked: PaxosSteps) -> Bool:
+        """Shape (names,): the acceptors that record the steps that others request.
 
-        They have one at the receipt of a request, at the answer to it, or for somebody else's ballot.
+        Each has a step at the receipt of a request, at the response to one, or for another process's ballot.
         """
         steps = self.own(steps)
         which, of = steps.join(asked, "instance", "ballot")
@@ -391,6 +416,6 @@ class Paxos(Timeline):
         for_others[which[steps.process[which] != asked.process[of]]] = True
         received, sent = self.kind(Kind.RECEIVE)[steps.at], self.kind(Kind.SEND)[steps.at]
         shown = (self.named(request)[steps.at] & received) | (self.named(answer)[steps.at] & (sent | for_others))
-        told = isin(np.arange(len(self.rows)), steps.at[shown])
+        responded = isin(np.arange(len(self.rows)), steps.at[shown])
         lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))
-        return self.shows(told) & ~self.shows(lost)
+        return self.shows(responded) & ~self.shows(lost)

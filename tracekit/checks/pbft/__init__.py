@@ -1,1 +1,1 @@
-"""PBFT: what a recording says of it (`messages`), and its rules in the order of the paper (`rules`, then `views`)."""
+"""PBFT. `messages` reads the recording; `rules` and then `views` have the rules in the order of the paper."""

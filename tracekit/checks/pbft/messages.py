@@ -1,4 +1,4 @@
-"""What a recording says of PBFT: signed messages at both ends, how many replicas there are, and which are Byzantine."""
+"""The signed messages of PBFT in a recording, how many replicas there are, and which of them are Byzantine."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement
 from tracekit.execution import Execution
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import NOT_KNOWN, Facts, expand_ranges
@@ -20,25 +21,26 @@ from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
 LISTS = {"prepared": ("sequences", "digests", "views"), "new": ("sequences", "digests")}
-"""What new views list."""
+"""The lists that view changes and new views carry."""
 FIELDS = (
     *("view", "sequence", "digest", "client", "state", "signers", "stable"),
     *(f"{what}_{name}" for what, names in LISTS.items() for name in names),
 )
-MESSAGES = 500
-"""Messages of a phase that a picture takes into account."""
+MAX_PICTURED = 500
+"""The most messages of one phase that a picture shows."""
 OF_VIEWS = ("pbft.view_change", "pbft.new_view", "pbft.enter_view")
 VOTES = ("pbft.pre_prepare", "pbft.prepare", "pbft.commit")
 
 
 @immutable
 class Messages(Facts):
-    """Signed messages, once where they are sent and once where they are received.
+    """Signed messages, once at the send and once at each receive.
 
     Attributes
     ----------
-    process: who has it; signer: who signed it.
-    view, sequence, digest: what it is about; 0 where that is nothing of the sort.
+    process: who holds the message.
+    signer: who signed it.
+    view, sequence, digest: what it is about; 0 for a field that this sort of message does not have.
     """
 
     process: Int64
@@ -50,7 +52,7 @@ class Messages(Facts):
 
 @immutable
 class Entries(Facts):
-    """What new views list: a request for a sequence number, and the view in which it was prepared (else 0)."""
+    """The entries that new views list: a request, its sequence number, and the view in which it was prepared or 0."""
 
     view: Int64
     sequence: Int64
@@ -59,9 +61,9 @@ class Entries(Facts):
 
 @immutable
 class Contradictions(Facts):
-    """Two messages of one phase that a replica signed for the same view and sequence number, about different requests.
+    """Pairs of messages of one phase, view and sequence number that one replica signed for different requests.
 
-    first_at, before: where the first of them is, and its digest; at, digest: those of the other one.
+    `first_at` and `before` are the position and digest of the first message; `at` and `digest` are those of the second.
     """
 
     first_at: Int64
@@ -73,7 +75,7 @@ class Contradictions(Facts):
 
 
 class Pbft(Timeline):
-    """The messages that events tell of."""
+    """The messages that the events of a run show."""
 
     names_from = ("peer", "pbft.client", "pbft.signers")
 
@@ -86,8 +88,8 @@ class Pbft(Timeline):
     def _code(self, text: str) -> int:
         return self._codes.setdefault(text, len(self._codes))
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Fields of another type."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports fields of the wrong type."""
         columns = (f"pbft.{name}" for name in FIELDS)
         return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
 
@@ -95,18 +97,18 @@ class Pbft(Timeline):
 
     @cached_property
     def signer(self) -> Int64:
-        """By place: who signed the message."""
+        """By position, who signed the message."""
         return np.where(self.kind(Kind.RECEIVE), self.peer, self.process)
 
     @cached_property
     def client(self) -> Int64:
-        """By place: the client that signed the request."""
+        """By position, the client that signed the request."""
         return self.texts("pbft.client", lambda name: self.codes.get(name, NOT_KNOWN))
 
     def messages(self, name: str) -> Messages:
-        """Those of a name, in program order, that say what they are about."""
+        """The messages with this name that have all their fields, in program order."""
         at = np.flatnonzero(self.named(name))
-        at = at[self._is_whole(name, at)]
+        at = at[self._has_fields(name, at)]
         nothing = np.zeros(len(at), np.int64)
         view = nothing if name == "pbft.checkpoint" else self.view[at]
         if name in OF_VIEWS:
@@ -114,8 +116,8 @@ class Pbft(Timeline):
         digest = self.state if name == "pbft.checkpoint" else self.digest
         return Messages(at, self.process[at], self.signer[at], view, self.sequence[at], digest[at])
 
-    def _is_whole(self, name: str, at: Int64) -> Bool:
-        """Which events of a name lack nothing."""
+    def _has_fields(self, name: str, at: Int64) -> Bool:
+        """Which of these events have all the fields that such a message needs."""
         needs = {
             "pbft.checkpoint": (self.signer, self.sequence, self.state),
             "pbft.request": (self.signer, self.digest),
@@ -126,17 +128,17 @@ class Pbft(Timeline):
 
     @cached_property
     def prepares(self) -> Messages:
-        """Prepares."""
+        """The prepare messages."""
         return self.messages("pbft.prepare")
 
     @cached_property
     def commits(self) -> Messages:
-        """Commits."""
+        """The commit messages."""
         return self.messages("pbft.commit")
 
     @cached_property
     def proposals(self) -> Messages:
-        """Pre-prepares, and those that a new view contains."""
+        """The pre-prepares, including those inside new views."""
         views = self.messages("pbft.new_view")
         entries, _ = self.listed_in(views.at, "new")
         row = np.searchsorted(views.at, entries.at)
@@ -147,9 +149,9 @@ class Pbft(Timeline):
 
     @cached_property
     def contradictions(self) -> Contradictions:
-        """One for each signer, phase, view and sequence number; signatures tell who it was, wherever they turn up."""
-        found = [self._contradictions(sent) for sent in (self.proposals, self.prepares, self.commits)]
-        return found[0] + found[1] + found[2]
+        """At most one per signer, phase, view and sequence number. A signature counts wherever it turns up."""
+        by_phase = [self._contradictions(sent) for sent in (self.proposals, self.prepares, self.commits)]
+        return by_phase[0] + by_phase[1] + by_phase[2]
 
     def _contradictions(self, messages: Messages) -> Contradictions:
         groups = messages.per("signer", "view", "sequence")
@@ -165,11 +167,11 @@ class Pbft(Timeline):
     @cached_property
     def executed(self) -> Messages:
         """Requests that honest replicas execute."""
-        found = self.messages("pbft.execute")
-        return found[self.honest[found.process]]
+        executions = self.messages("pbft.execute")
+        return executions[self.honest[executions.process]]
 
     def listed_in(self, at: Int64, what: str) -> tuple[Entries, Bool]:
-        """What view changes and new views list, `prepared` or `new`; and which of them record it."""
+        """The `prepared` or `new` entries of view changes and new views, and which of these events record them."""
         names = [f"pbft.{what}_{name}" for name in LISTS[what]]
         lists = [column for name in names if (column := self.trace.lists(name)) is not None]
         nothing, rows = np.empty(0, np.int64), self.rows[at]
@@ -184,7 +186,7 @@ class Pbft(Timeline):
         return Entries(at[which], view[0] if view else np.zeros_like(which), sequence, digest), recorded
 
     def _items(self, column: ListColumn) -> Int64:
-        """The members of all lists: numbers, or the codes of texts."""
+        """The items of all lists, as numbers or as codes of strings."""
         items = column.items
         assert isinstance(items, Column), "a list of numbers or texts"
         texts = [] if items.texts is None else items.texts.to_pylist()
@@ -196,88 +198,95 @@ class Pbft(Timeline):
 
     @cached_property
     def n(self) -> int:
-        """How many replicas there are: as declared, else at least those that vote."""
+        """The number of replicas: as declared, or else the number that vote, which is a lower bound."""
         return self.trace.run.n or len(unique(self.signer[self.named(*VOTES) & (self.signer >= 0)]))
 
     @cached_property
     def f(self) -> int:
-        """How many of them may be Byzantine: as declared, else as many as n replicas can bear."""
+        """How many replicas may be Byzantine: as declared, or else as many as n replicas tolerate."""
         return (self.n - 1) // 3 if self.trace.run.f is None else self.trace.run.f
 
     @property
     def quorum(self) -> int:
-        """The least number of which two always have f + 1 replicas in common."""
+        """The smallest size at which any two sets of replicas share at least f + 1."""
         return (self.n + self.f) // 2 + 1
 
     @property
-    def rests_on(self) -> tuple[str, ...]:
-        """What a verdict supposes."""
-        run = self.trace.run
-        told = [f"replicas: the {self.n} that send pre-prepares, prepares or commits (assumed)"] * (run.n is None)
-        return (*told, *[f"f: {self.f} of {self.n} replicas may be Byzantine (assumed)"] * (run.f is None))
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumptions about n and f."""
+        assumed = []
+        if self.trace.run.n is None:
+            assumed.append(
+                Statement(
+                    Assumed.MEMBERS, f"replicas: the {self.n} that send pre-prepares, prepares or commits (assumed)"
+                )
+            )
+        if self.trace.run.f is None:
+            assumed.append(Statement(Assumed.FAULTS, f"f: {self.f} of {self.n} replicas may be Byzantine (assumed)"))
+        return tuple(assumed)
 
     def enough(self, count: Int64, others: int = 0) -> Answers:
-        """Whether so many replicas are a quorum together with some others. Where f is not declared, it may be less."""
+        """Whether `count` replicas plus `others` make a quorum. If f is not declared, a smaller one may do."""
         least = self.n // 2 + 1 if self.trace.run.f is None else self.quorum
         return np.where(count + others >= self.quorum, YES, np.where(count + others >= least, MAYBE, NO))
 
-    def proven(self, at: Int64) -> Answers:
-        """Whether a quorum has signed what events say; MAYBE where they do not list who has."""
-        who, place = self.listed("pbft.signers")
-        places = np.unique(np.stack([place, who]), axis=1)[0]
-        signers = np.searchsorted(places, at, "right") - np.searchsorted(places, at, "left")
+    def quorum_proof(self, at: Int64) -> Answers:
+        """Whether a quorum signed each event's claim; MAYBE if the event does not list its signers."""
+        who, position = self.listed("pbft.signers")
+        positions = np.unique(np.stack([position, who]), axis=1)[0]
+        signers = np.searchsorted(positions, at, "right") - np.searchsorted(positions, at, "left")
         return np.where(self.present("pbft.signers")[at], self.enough(signers), MAYBE)
 
     def signers(self, at: int | np.integer[Any]) -> list[str]:
-        """Who has signed what an event says, each once."""
-        who, place = self.listed("pbft.signers")
-        return [self.names[code] for code in unique(who[place == at])]
+        """The distinct signers that an event lists."""
+        who, position = self.listed("pbft.signers")
+        return [self.names[code] for code in unique(who[position == at])]
 
-    # Who would have recorded a message
+    # Which processes would have recorded a message
 
-    def hears(self, name: str) -> Bool:
-        """Shape (names,): of which all messages of a name are recorded that they ever received.
+    def records_receipts_of(self, name: str) -> Bool:
+        """Shape (names,): the processes that record every receipt of messages with this name.
 
-        They record their start, and others of that name.
+        Each records its start and at least one such receipt.
         """
         named = self.named(name)
         at = np.flatnonzero(named)
-        lacking = self.process[at[~self._is_whole(name, at)]]
+        lacking = self.process[at[~self._has_fields(name, at)]]
         known: Bool = self.starts & self.assumed_whole.records(named & self.kind(Kind.RECEIVE))
         return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property
     def starts(self) -> Bool:
-        """Shape (names,): whose start is recorded; or declared to be, where no process records one."""
+        """Shape (names,): the processes that record their start. If none does, those whose start is declared."""
         shown = self.starts_with("pbft.init")
         return shown if shown.any() else self.among(self.gaps.declared_starts)
 
-    # In words
+    # Descriptions
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What each replica signed and executed for a sequence number, phase by phase."""
-        table, number = Table(self, places), int(facts.get("sequence", self.sequence[places[-1]]))
+        table, number = Table(self, positions), int(facts.get("sequence", self.sequence[positions[-1]]))
         about = {
             "pre-prepare": self.proposals, "prepare": self.prepares, "commit": self.commits,
             "executes": self.messages("pbft.execute"), "checkpoint": self.messages("pbft.checkpoint"),
         }  # fmt: skip
-        about = {phase: said[said.sequence == number] for phase, said in about.items()}
-        views = unique(np.concatenate([said.view for phase, said in about.items() if phase != "checkpoint"]))
-        for phase, said in about.items():
-            first = said.first("signer", "view", "digest").by("signer").at[:MESSAGES]
-            for one in (*first, *np.intersect1d(said.at, places)) if number >= 0 else ():
+        about = {phase: messages[messages.sequence == number] for phase, messages in about.items()}
+        views = unique(np.concatenate([messages.view for phase, messages in about.items() if phase != "checkpoint"]))
+        for phase, messages in about.items():
+            first = messages.first("signer", "view", "digest").by("signer").at[:MAX_PICTURED]
+            for one in (*first, *np.intersect1d(messages.at, positions)) if number >= 0 else ():
                 signer = self.names[self.signer[one]]
                 name = f"{signer}, Byzantine" if signer in self.byzantine else signer
-                code = said.digest[said.at == one][0]
+                code = messages.digest[messages.at == one][0]
                 when = f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
                 table.add(one, name, phase, self.text_of(code) + when)
         return table.picture(f"Sequence number {number}: what each replica signed and did, sooner or later", about)
 
     def request(self, message: Messages) -> str:
-        """``write k1 4 (view 0, sequence number 5)``."""
+        """Describes a request: ``write k1 4 (view 0, sequence number 5)``."""
         return f"{self.text_of(message.digest[0])} (view {message.view[0]}, sequence number {message.sequence[0]})"
 
     def text_of(self, digest: int) -> str:
-        """A digest by its code; a long one shortened."""
+        """The digest that a code stands for, shortened if it is long."""
         text = list(self._codes)[int(digest)]
         return text if len(text) <= 60 else f"{text[:60]}..."

@@ -1,4 +1,4 @@
-"""The rules of PBFT (Castro & Liskov 1999) up to section 4.3, in the order of the paper. Pages: ``pages/pbft.md``."""
+"""The rules of PBFT, in the order of Castro & Liskov 1999 up to 4.3. ``tracekit/pages/pbft.md`` explains them."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from functools import partial
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.pbft.messages import Messages, Pbft
 from tracekit.results import Violation
@@ -17,7 +18,10 @@ from tracekit.trace.schema import Kind
 
 pbft_rule = partial(rule, Pbft)
 MATCH = ("view", "sequence", "digest")
-MISSING = "its process may have received messages that are not recorded (it records no pbft.init, or no such messages)"
+UNRECORDED_RECEIPTS = Statement(
+    Why.EVENTS_MISSING,
+    "its process may have received messages that are not recorded (it records no pbft.init, or no such messages)",
+)
 
 
 # 2 and 3: what the system tolerates
@@ -34,12 +38,14 @@ def resilience(p: Pbft) -> Finding:
         ("crashed for good", p.process[last]),
     ):
         wrong |= {p.names[code]: why for code in unique(codes) if p.names[code] not in wrong}
-    told = ", ".join(f"{name} {why}" for name, why in wrong.items())
+    faults = ", ".join(f"{name} {why}" for name, why in wrong.items())
     verb = "is" if len(wrong) == 1 else "are"
-    remark = f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({told})' if wrong else ''}; {p.f} tolerated"
-    broken = [f"{remark}."] if len(wrong) > p.f else []
+    remark = f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; {p.f} tolerated"
+    broken = [Statement(Assumed.FAULTS, f"{remark}.")] if len(wrong) > p.f else []
     if p.n < 3 * p.f + 1:
-        broken.append(f"{p.n} replicas cannot tolerate {p.f} Byzantine ones: that takes {3 * p.f + 1}.")
+        broken.append(
+            Statement(Assumed.FAULTS, f"{p.n} replicas cannot tolerate {p.f} Byzantine ones: that takes {3 * p.f + 1}.")
+        )
     return Finding(
         0 if broken else p.n, remark=remark, facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},
         rests_on=p.rests_on, broken_assumptions=tuple(broken),
@@ -67,9 +73,14 @@ def agreement(p: Pbft) -> Finding:
         )
 
     return one(
-        "digest", per=["sequence"], of=executed, describe=describe, certain=np.full(len(executed), True),
-        examined=len(executed), reasons=tuple(f"{p.name(at)} {why} ({p.event(at)})" for at in several.at[:1]),
-    )  # fmt: skip
+        "digest",
+        per=["sequence"],
+        of=executed,
+        describe=describe,
+        certain=np.full(len(executed), True),
+        examined=len(executed),
+        reasons=tuple(Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1]),
+    )
 
 
 # 4.1 The client
@@ -81,7 +92,8 @@ def validity(p: Pbft) -> Finding:
     executed = p.executed.first("process", "sequence", "digest")
     client, asked = p.client, p.messages("pbft.request")
     names_clients = p.shows(p.named("pbft.execute") & (client >= 0))
-    executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]  # the null request has none
+    # The null request has no client.
+    executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]
     signed, claimed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer), client[executed.at]
     known = np.full(len(executed), False)
     which, of = executed.join(asked, "digest")
@@ -95,24 +107,28 @@ def validity(p: Pbft) -> Finding:
             "request-never-sent",
             f"{p.name(at)} executed {request} for {name}, which never sent this request. Replicas must execute only "
             "what clients have signed.",
-            [(place, p.text(place)) for place in (*proposed, at)],
+            [(position, p.text(position)) for position in (*proposed, at)],
             facts={"replica": p.name(at), "client": name, "request": request},
         )
 
-    why = "no client is recorded to have sent the request, but not all requests may be recorded"
-    return every(executed, answer(known, known | _never_asked(p, executed, claimed)), describe, why)
+    why = Statement(
+        Why.EVENTS_MISSING, "no client is recorded to have sent the request, but not all requests may be recorded"
+    )
+    return every(executed, answer(known, known | _request_would_show(p, executed, claimed)), describe, why)
 
 
-def _never_asked(p: Pbft, executed: Messages, client: Int64) -> Bool:
-    """For which requests a client's message would be recorded: the client records what it sends, and everybody who
-    proposed the request, of whom there is one, records what he is asked for."""
+def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
+    """For which executed requests the client's message would have been recorded.
+
+    The client must record what it sends. At least one proposer must exist, and all of them must log incoming requests.
+    """
     proposers = p.proposals.first("signer", "digest")
     known: Bool = (client >= 0) & p.assumed_whole.records(p.named("pbft.request") & p.kind(Kind.SEND))[client]
     known &= executed.among(proposers, "digest")
-    # Where the client's log may be cut, the primary's has to reach the proposal
+    # If the client's log may be cut, the primary's log must include the proposal.
     proposed, whole = p.messages("pbft.pre_prepare"), p.among(p.gaps.declared_whole)
     known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
-    return known & ~executed.among(proposers[~p.hears("pbft.request")[proposers.signer]], "digest")
+    return known & ~executed.among(proposers[~p.records_receipts_of("pbft.request")[proposers.signer]], "digest")
 
 
 # 4.2 The three phases
@@ -122,7 +138,7 @@ def _never_asked(p: Pbft, executed: Messages, client: Int64) -> Bool:
     "pbft.equivocation", "signed message", measured=True, method="messages by signer, phase, view and sequence number"
 )
 def equivocation(p: Pbft) -> Finding:
-    """An honest replica never signs two messages of one phase for a view and a sequence number that differ."""
+    """An honest replica never signs two different messages for one phase, view and sequence number."""
     pairs = p.contradictions
     honest = p.honest[pairs.signer]
     mine = pairs[honest]
@@ -139,12 +155,18 @@ def equivocation(p: Pbft) -> Finding:
             facts={"replica": name, "view": pair.view[0], "sequence": pair.sequence[0], "requests": requests},
         )
 
-    liars = [p.names[code] for code in unique(pairs.signer[~honest])]
-    told = f"declared Byzantine, and contradicted {'themselves' if liars[1:] else 'itself'}: {listed(liars)}"
+    equivocators = [p.names[code] for code in unique(pairs.signer[~honest])]
+    remark = (
+        f"declared Byzantine, and contradicted {'themselves' if equivocators[1:] else 'itself'}: {listed(equivocators)}"
+    )
     return never(
-        mine, describe, examined=len(p.proposals) + len(p.prepares) + len(p.commits),
-        certain=np.full(len(mine), True), remark=told if liars else "", facts={"byzantine": liars} if liars else {},
-    )  # fmt: skip
+        mine,
+        describe,
+        examined=len(p.proposals) + len(p.prepares) + len(p.commits),
+        certain=np.full(len(mine), True),
+        remark=remark if equivocators else "",
+        facts={"byzantine": equivocators} if equivocators else {},
+    )
 
 
 @pbft_rule("pbft.prepared-certificate", "commit", method="pre-prepares and prepares before each first commit message")
@@ -152,8 +174,8 @@ def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a quorum."""
     claims = p.commits[(p.commits.process == p.commits.signer) & p.honest[p.commits.signer]]
     claims = claims.first("process", *MATCH)
-    proposed, primary = _proposed(p, claims)
-    prepared = _signed(p, claims, p.prepares, "pbft.prepare", 1, primary)
+    proposed, primary = _had_pre_prepare(p, claims)
+    prepared = _quorum_signed(p, claims, p.prepares, "pbft.prepare", 1, primary)
 
     def describe(i: int) -> Violation:
         claim = claims[[i]]
@@ -168,20 +190,20 @@ def prepared_certificate(p: Pbft) -> Finding:
         signers, events = _witness(p, claim, p.prepares, int(primary[i]))
         return p.violation(
             "commit-without-quorum",
-            f"{name} sent a commit for {p.request(claim)} {_with(signers, 'prepare')}. It must "
+            f"{name} sent a commit for {p.request(claim)} {_describe_signers(signers, 'prepare')}. It must "
             f"have them from {count(p.quorum - 1, 'different backup')}.",
-            [(place, p.text(place)) for place in (*own, *events, at)],
+            [(position, p.text(position)) for position in (*own, *events, at)],
             facts={"replica": name, "prepares": signers, "needed": p.quorum - 1},
         )
 
-    return every(claims, np.minimum(proposed, prepared), describe, MISSING, rests_on=p.rests_on)
+    return every(claims, np.minimum(proposed, prepared), describe, UNRECORDED_RECEIPTS, rests_on=p.rests_on)
 
 
-def _proposed(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
-    """Whether each replica had a pre-prepare by then, and who the primary was; -1: not known.
+def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
+    """Whether each replica had a pre-prepare by then, and who the primary was (-1 if unknown).
 
-    One that is missing would be recorded where the replica records those of others, somebody else led the view, and it
-    is the first view, or the replica records how this one began.
+    A missing pre-prepare counts only if the replica records those of others, another replica led the view, and either
+    this is the first view or the replica records how it began.
     """
     proposals = p.proposals.first("process", *MATCH)
     claim, of = claims.join(proposals, "process", *MATCH)
@@ -191,41 +213,46 @@ def _proposed(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
     primary[claim[early]] = proposals.signer[of[early]]
     first = claims.view == p.view[p.view >= 0].min(initial=np.iinfo(np.int64).max)
     begun = first | claims.among(p.messages("pbft.new_view"), "process", "view")
-    recorded = begun & ~leads & claims.among(p.proposals, "view") & p.hears("pbft.pre_prepare")[claims.process]
+    recorded = (
+        begun & ~leads & claims.among(p.proposals, "view") & p.records_receipts_of("pbft.pre_prepare")[claims.process]
+    )
     answers = np.where(recorded, NO, MAYBE)
     answers[claim[early]] = YES
     return answers, primary
 
 
-def _signed(
-    p: Pbft, claims: Messages, votes: Messages, name: str, others: int = 0, but: Int64 | None = None
+def _quorum_signed(
+    p: Pbft, claims: Messages, votes: Messages, name: str, others: int = 0, excluded: Int64 | None = None
 ) -> Answers:
-    """Whether a quorum of different replicas had signed a matching message, as far as each claim's process knew then.
+    """Whether each claim's process held matching messages from a quorum of different replicas at that time.
 
-    others: how many count without one; but: for each claim, whose message does not count.
+    others: how many replicas count without a message.
+    excluded: for each claim, the replica whose message does not count.
     """
-    but = np.full(len(claims), NOT_KNOWN) if but is None else but
+    excluded = np.full(len(claims), NOT_KNOWN) if excluded is None else excluded
     votes = votes.first("process", "signer", *MATCH)
     claim, vote = claims.join(votes, "process", *MATCH)
-    counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != but[claim])
+    counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != excluded[claim])
     claim, vote = claim[counted], vote[counted]
     signers = np.bincount(claim, minlength=len(claims))
-    # Its own message may not be recorded
-    own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (but == claims.process)
+    # Its own message may not be recorded.
+    own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (
+        excluded == claims.process
+    )
     own |= p.assumed_whole.records(p.named(name) & ~p.kind(Kind.RECEIVE))[claims.process]
-    # Where no message ever matches, digests may be of batches in one place and of requests in the other
+    # If no message ever matches, one digest may be of a batch and the other of a request.
     comparable = isin(claims.process, claims.process[claim])
-    sure = comparable & p.hears(name)[claims.process] & (p.enough(signers + ~own, others) == NO)
+    sure = comparable & p.records_receipts_of(name)[claims.process] & (p.enough(signers + ~own, others) == NO)
     return np.where(p.enough(signers, others) == YES, YES, np.where(sure, NO, MAYBE))
 
 
-def _with(signers: list[str], what: str) -> str:
+def _describe_signers(signers: list[str], what: str) -> str:
     return f"with matching {what}s of {listed(signers)} only" if signers else f"without any matching {what}"
 
 
-def _witness(p: Pbft, claim: Messages, votes: Messages, but: int = NOT_KNOWN) -> tuple[list[str], Int64]:
-    """Who had signed a matching message, and the places of these messages: of others all, of the replica itself one."""
-    mine = votes[votes.among(claim, "process", *MATCH) & (votes.at < claim.at[0]) & (votes.signer != but)]
+def _witness(p: Pbft, claim: Messages, votes: Messages, excluded: int = NOT_KNOWN) -> tuple[list[str], Int64]:
+    """Who had signed a matching message, and where those messages are. Only one of the replica's own is shown."""
+    mine = votes[votes.among(claim, "process", *MATCH) & (votes.at < claim.at[0]) & (votes.signer != excluded)]
     again = (mine.signer == claim.process[0]) & ~isin(mine.at, mine.first("signer").at)
     return [p.names[code] for code in dict.fromkeys(mine.signer.tolist())], mine.at[~again][:8]
 
@@ -240,16 +267,16 @@ def committed_certificate(p: Pbft) -> Finding:
         name, (signers, events) = p.name(claim.at[0]), _witness(p, claim, p.commits)
         return p.violation(
             "executed-without-quorum",
-            f"{name} executed {p.request(claim)} {_with(signers, 'commit')}. It must have them "
+            f"{name} executed {p.request(claim)} {_describe_signers(signers, 'commit')}. It must have them "
             f"from {count(p.quorum, 'different replica')}.",
-            [(place, p.text(place)) for place in (*events, claim.at[0])],
+            [(position, p.text(position)) for position in (*events, claim.at[0])],
             facts={"replica": name, "commits": signers, "needed": p.quorum},
         )
 
-    # A replica that was away fetches requests from others, with a proof that is no message of this phase
+    # A replica that was away fetches requests from others, with a proof that is not a commit message.
     fetched = ~claims.among(p.commits, "process", *MATCH)
-    answers = unless(fetched, _signed(p, claims, p.commits, "pbft.commit"))
-    why = f"it may have fetched the request from others, or {MISSING}"
+    answers = unless(fetched, _quorum_signed(p, claims, p.commits, "pbft.commit"))
+    why = Statement(Why.EVENTS_MISSING, f"it may have fetched the request from others, or {UNRECORDED_RECEIPTS}")
     return every(claims, answers, describe, why, rests_on=p.rests_on)
 
 
@@ -258,7 +285,7 @@ def committed_certificate(p: Pbft) -> Finding:
 
 @pbft_rule("pbft.checkpoint", "checkpoint", method="digests by sequence number; signers of each stable checkpoint")
 def checkpoint(p: Pbft) -> Finding:
-    """Honest replicas have the same state at a checkpoint, and it is stable once a quorum has signed for it."""
+    """Honest replicas agree on the state at a checkpoint, and it is stable once a quorum has signed it."""
     signed = p.messages("pbft.checkpoint")
     signed = p.in_file_order(signed[p.honest[signed.signer]])
     stable = _stable(p)
@@ -285,18 +312,27 @@ def checkpoint(p: Pbft) -> Finding:
             facts={"replica": p.name(at), "signers": signers, "needed": p.quorum},
         )
 
-    answers, counted = p.proven(stable.at), _signed(p, stable, p.messages("pbft.checkpoint"), "pbft.checkpoint")
+    answers, counted = (
+        p.quorum_proof(stable.at),
+        _quorum_signed(p, stable, p.messages("pbft.checkpoint"), "pbft.checkpoint"),
+    )
     answers = np.where(answers == MAYBE, np.maximum(counted, MAYBE), answers)
     return together(
-        p, "checkpoint",
+        p,
+        "checkpoint",
         one("digest", per=["sequence"], of=signed, describe=differ, certain=np.full(len(signed), True)),
-        every(stable, answers, early, "who signed its proof is not recorded (pbft.signers)",
-              certain=np.full(len(stable), True)),
+        every(
+            stable,
+            answers,
+            early,
+            Statement(Why.FIELD_MISSING, "who signed its proof is not recorded (pbft.signers)"),
+            certain=np.full(len(stable), True),
+        ),
         rests_on=p.rests_on,
-    )  # fmt: skip
+    )
 
 
 def _stable(p: Pbft) -> Messages:
-    """Where checkpoints become stable at honest replicas."""
+    """The events at which checkpoints become stable at honest replicas."""
     at = np.flatnonzero(p.named("pbft.stable_checkpoint") & (p.sequence >= 0) & p.honest[p.process])
     return Messages(at, p.process[at], p.process[at], np.zeros(len(at), np.int64), p.sequence[at], p.state[at])

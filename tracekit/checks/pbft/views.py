@@ -1,4 +1,4 @@
-"""View changes of PBFT (Castro & Liskov 1999, 4.4): what a new view has to keep."""
+"""View changes in PBFT (Castro & Liskov 1999, 4.4): what a new view must keep."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.pbft.messages import Entries, Messages, Pbft
 from tracekit.results import Violation
@@ -14,7 +15,9 @@ from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.rule import Finding, every, never, rule, together
 from tracekit.trace.schema import Kind
 
-UNKNOWN = "what it begins with is not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
+UNRECORDED_START = Statement(
+    Why.FIELD_MISSING, "what it begins with is not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
+)
 
 
 @rule(Pbft, "pbft.view-change", "new view", method="what each new view begins with, against what was prepared before")
@@ -22,7 +25,7 @@ def view_change(p: Pbft) -> Finding:
     """A new view keeps, for every number above the stable checkpoint, what was prepared in the highest view."""
     views = _new_views(p)
     dropped, filled, known = _mistakes(p, views.at)
-    proven: Answers = np.where(p.present("pbft.signers")[views.at], p.proven(views.at), YES)
+    quorum_proof: Answers = np.where(p.present("pbft.signers")[views.at], p.quorum_proof(views.at), YES)
 
     def alone(i: int) -> Violation:
         at = int(views.at[i])
@@ -36,17 +39,27 @@ def view_change(p: Pbft) -> Finding:
 
     certain = [np.full(len(cases), True) for cases in (views, dropped, filled)]
     return together(
-        p, "new view",
-        every(views, np.where(known | (proven == NO), proven, MAYBE), alone, UNKNOWN, certain=certain[0]),
+        p,
+        "new view",
+        every(
+            views,
+            np.where(known | (quorum_proof == NO), quorum_proof, MAYBE),
+            alone,
+            UNRECORDED_START,
+            certain=certain[0],
+        ),
         never(dropped, lambda i: _describe_dropped(p, dropped[[i]]), certain=certain[1], examined=0),
         never(filled, lambda i: _describe_filled(p, filled[[i]]), certain=certain[2], examined=0),
         rests_on=p.rests_on,
-    )  # fmt: skip
+    )
 
 
 def _new_views(p: Pbft) -> Messages:
-    """Each new view of an honest primary once, where it is sent if that is recorded; those of Byzantine ones wherever
-    an honest replica enters them."""
+    """The new views to judge.
+
+    One from an honest primary counts once, at its send if that is recorded. One from a Byzantine primary counts at each
+    honest replica that enters it.
+    """
     views, entered = p.messages("pbft.new_view"), p.messages("pbft.enter_view")
     own = p.honest[views.signer]
     views = replace(views, process=np.where(own, views.signer, views.process))
@@ -55,14 +68,13 @@ def _new_views(p: Pbft) -> Messages:
 
 
 def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
-    """Requests that new views drop; those that they give to numbers for which nothing was prepared; and which new views
-    tell."""
+    """The requests that new views drop, those that they invent, and which new views record enough to tell."""
     stable = p.numbers("pbft.stable")
     (prepared, reported), (new, begun) = p.listed_in(at, "prepared"), p.listed_in(at, "new")
     known = reported & begun & (stable[at] >= 0)
     prepared, new = (e[isin(e.at, at[known]) & (e.sequence > stable[e.at])] for e in (prepared, new))
     latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first("at", "sequence")
-    # Two requests are prepared for a number in one view only if too many replicas are Byzantine; then either will do
+    # Two requests are prepared for one number and view only if too many replicas are Byzantine. Either will do then.
     latest_too = prepared[prepared.among(latest, "at", "sequence", "view")]
     kept = latest_too[latest_too.among(new, "at", "sequence", "digest")]
     invented = new[~new.among(prepared, "at", "sequence") & new.among(p.messages("pbft.request"), "digest")]
@@ -83,13 +95,13 @@ def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
     changes = p.messages("pbft.view_change")
     changes = changes[(changes.view == p.view[at]) & (changes.process == p.signer[at])]
     reports, _ = p.listed_in(changes.at, "prepared")
-    told = reports.at[reports.among(entry, "view", "sequence", "digest")][:1]
+    reported_at = reports.at[reports.among(entry, "view", "sequence", "digest")][:1]
     return p.violation(
         "prepared-request-dropped",
         f"{_who_began(p, at)} view {p.view[at]} without {request}, which was prepared for sequence number {number} in "
         f"view {entry.view[0]}: the new view {instead}. It must keep what was prepared.",
         [
-            *((place, f"{p.text(place)}, {request} prepared") for place in told),
+            *((position, f"{p.text(position)}, {request} prepared") for position in reported_at),
             (at, f"{p.text(at)}, without {request}"),
         ],
         facts={"view": p.view[at], "sequence": number, "request": request},
