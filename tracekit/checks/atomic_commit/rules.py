@@ -1,6 +1,7 @@
-"""The rules of atomic commitment in the order of Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in
-Database Systems", 1987: what every protocol keeps (7.3), how long participants are blocked (7.4), and what three-phase
-commit adds (7.5). Their pages stand in ``tracekit/pages/atomic-commit.md``.
+"""The rules of atomic commitment. ``tracekit/pages/atomic-commit.md`` explains them.
+
+They follow Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987: what every
+protocol guarantees (7.3), how long participants are blocked (7.4), and what three-phase commit adds (7.5).
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.atomic_commit.knowledge import did_before, failed_before, had_yes_vote, repeats, would_record
 from tracekit.checks.atomic_commit.transactions import (
@@ -48,7 +50,7 @@ def one_vote(transactions: Transactions) -> Finding:
 def agreement(transactions: Transactions) -> Finding:
     """AC1: all processes that reach a decision reach the same one."""
     decided = transactions.done[DECISION].per("txn")
-    shared = decided.where(decided.differ("process")).facts  # who decides both ways alone disagrees with nobody
+    shared = decided.where(decided.differ("process")).facts  # Reversing one's own decision is another rule.
 
     def describe(decisions: Acts) -> Violation:
         decisions = transactions.in_causal_order(decisions)
@@ -81,8 +83,8 @@ def irrevocable(transactions: Transactions) -> Finding:
 
 
 def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str, rule: str) -> Finding:
-    """Nobody does two different things about a transaction where it may do one."""
-    done, words = transactions.done[act], {code: word for word, code in act.values.items()}
+    """The rule that no process performs this act with two different values in one transaction."""
+    done, words = transactions.done[act], {code: report for report, code in act.values.items()}
 
     def describe(own: Acts) -> Violation:
         first, second = own.at[0], own.at[np.argmax(own.value != own.value[0])]
@@ -110,7 +112,7 @@ def validity(transactions: Transactions) -> Finding:
     commits = decisions[decisions.value == COMMIT].first("txn", "process")
     voters = transactions.members(commits)
     agreed = did_before(transactions, commits, voters, VOTE, YES_VOTE)
-    refusals = votes[votes.value == NO_VOTE] + _refusals_told(transactions, commits, _all(commits, voters, agreed))
+    refusals = votes[votes.value == NO_VOTE] + _reported_refusals(transactions, commits, _all(commits, voters, agreed))
 
     def describe(decision: int) -> Violation:
         at, txn = commits.at[decision], commits.txn[decision]
@@ -134,23 +136,23 @@ def validity(transactions: Transactions) -> Finding:
     refused = commits.among(refusals, "txn")
     return _each_transaction(
         transactions, commits, np.where(refused, NO, _all(commits, voters, agreed)), describe,
-        lambda commit: _unclear(transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE),
+        lambda commit: _why_unclear(transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE),
         certain=refused, reasons=transactions.doubts(DECISION, VOTE), rests_on=transactions.past.rests_on,
         method="votes of all participants",
     )  # fmt: skip
 
 
-def _refusals_told(transactions: Transactions, commits: Acts, agreed: Answers) -> Acts:
-    """No votes that only messages show, of processes that record no vote."""
-    told = transactions.told(VOTE, commits.txn[agreed != YES])
-    return told[(told.value == NO_VOTE) & ~told.among(transactions.done[VOTE], "txn", "process")]
+def _reported_refusals(transactions: Transactions, commits: Acts, agreed: Answers) -> Acts:
+    """The no votes that only messages show, from processes that record no vote."""
+    reports = transactions.reports(VOTE, commits.txn[agreed != YES])
+    return reports[(reports.value == NO_VOTE) & ~reports.among(transactions.done[VOTE], "txn", "process")]
 
 
 def _all(decisions: Acts, members: Members, answers: Answers) -> Answers:
-    """For each decision whether the answer is yes for all participants; MAYBE where these are not recorded."""
-    found = np.where(isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
-    np.minimum.at(found, members.decision, answers)
-    return found
+    """For each decision, whether all participants answer YES; MAYBE if its participants are not recorded."""
+    worst = np.where(isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
+    np.minimum.at(worst, members.decision, answers)
+    return worst
 
 
 def _each_transaction(
@@ -158,35 +160,38 @@ def _each_transaction(
     decisions: Acts,
     answers: Answers,
     describe: Callable[[int], Violation],
-    why: Callable[[int], str],
+    why: Callable[[int], Statement],
     certain: Bool | None = None,
     **more: Any,
 ) -> Finding:
-    """A transaction is as good as the worst decision on it, of which the first is described.
+    """Judges each transaction by its worst decision, and describes the first of those.
 
-    describe, why: get the row number of a decision; for the rest see `every`.
+    `describe` and `why` take the row number of a decision. For the other parameters, see `every`.
     """
-    moment = transactions.execution.happens_before.lamport(transactions.rows[decisions.at])
-    order = order_by(decisions.txn, answers, moment)
+    lamport = transactions.execution.happens_before.lamport(transactions.rows[decisions.at])
+    order = order_by(decisions.txn, answers, lamport)
     worst = order[np.flatnonzero(np.diff(decisions.txn[order], prepend=-1))]
     unclear = worst[answers[worst] == MAYBE]
     return every(
-        decisions[worst], answers[worst], lambda case: describe(worst[case]), why(unclear[0]) if len(unclear) else "",
+        decisions[worst], answers[worst], lambda case: describe(worst[case]), why(unclear[0]) if len(unclear) else None,
         certain=None if certain is None else certain[worst], **more,
     )  # fmt: skip
 
 
-def _unclear(transactions: Transactions, members: Members, act: Act) -> str:
-    """What is missing to know whether participants had done something before a decision."""
+def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Statement:
+    """What is missing to tell whether these participants had acted before a decision."""
     if not len(members):
-        return "its participants are not recorded (commit.participants)"
+        return Statement(Why.FIELD_MISSING, "its participants are not recorded (commit.participants)")
     name, decider = transactions.names[members.process[0]], transactions.name(members.at[0])
     if not transactions.assumed_whole.processes[members.process[0]]:
-        return f"{name} is not recorded from start to end"
+        return Statement(Why.EVENTS_MISSING, f"{name} is not recorded from start to end")
     if members[:1].among(transactions.done[act], "txn", "process")[0]:
         message = next(iter(act.messages))
-        return f"whether {decider} knew the {act.noun} of {name} is not recorded (receipts of {message})"
-    return f"the {act.noun} of {name} may be missing in the recording"
+        return Statement(
+            Why.EVENTS_MISSING,
+            f"whether {decider} knew the {act.noun} of {name} is not recorded (receipts of {message})",
+        )
+    return Statement(Why.EVENTS_MISSING, f"the {act.noun} of {name} may be missing in the recording")
 
 
 @commit_rule("atomic-commit.commit-when-possible", "decided transaction", method="votes received before aborts")
@@ -196,19 +201,19 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     decisions = decisions[~decisions.among(votes[votes.value == NO_VOTE], "txn")]
     commits, aborts = (decisions[decisions.value == value] for value in (COMMIT, ABORT))
     made = aborts[~repeats(transactions, aborts)]
-    passed_on = aborts[~aborts.among(made, "txn")]  # and who made the decision does not record it
+    passed_on = aborts[~aborts.among(made, "txn")]  # The original decider does not record it.
     voters = transactions.members(made)
     had_vote = had_yes_vote(transactions, made, voters)
     failed = failed_before(transactions, voters, transactions.assumed_whole.processes[voters.process])
-    knew, calm = _all(made, voters, had_vote), _all(made, voters, YES - failed)
-    calm[transactions.lost_message(made)] = NO
-    # Who had all votes may have heard of the abort of one that had not
+    knew, no_failure = _all(made, voters, had_vote), _all(made, voters, YES - failed)
+    no_failure[transactions.lost_message(made)] = NO
+    # A process that had all the votes may have heard of an abort by one that did not.
     all_knew = np.full(len(transactions.coordinator), YES)
     np.minimum.at(all_knew, made.txn, knew)
     all_knew = all_knew[made.txn]
     decisions = made + passed_on + commits
     answers = np.concatenate(
-        [YES - np.minimum(all_knew, calm), np.full(len(passed_on), MAYBE), np.full(len(commits), YES)]
+        [YES - np.minimum(all_knew, no_failure), np.full(len(passed_on), MAYBE), np.full(len(commits), YES)]
     )
 
     def describe(decision: int) -> Violation:
@@ -223,17 +228,17 @@ def commit_when_possible(transactions: Transactions) -> Finding:
             facts={"transaction": name, "process": process, "participants": names},
         )
 
-    def why(decision: int) -> str:
+    def why(decision: int) -> Statement:
         if decision >= len(made):
-            return "who made this decision is not recorded"
+            return Statement(Why.EVENTS_MISSING, "who made this decision is not recorded")
         open_ = (voters.decision == decision) & ((had_vote == MAYBE) | (failed == MAYBE))
-        return _unclear(transactions, voters[open_], VOTE)
+        return _why_unclear(transactions, voters[open_], VOTE)
 
     return _each_transaction(
         transactions, decisions, answers, describe, why, reasons=transactions.doubts(VOTE, DECISION),
-        rests_on=("failures: only those that are recorded",) * bool((answers == NO).any()),
+        rests_on=(Statement(Assumed.FAULTS, "failures: only those that are recorded"),) * bool((answers == NO).any()),
         facts={"aborted before all votes had come": len(unique(made.txn[all_knew == NO])),
-               "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (calm == NO)]))},
+               "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (no_failure == NO)]))},
     )  # fmt: skip
 
 
@@ -243,7 +248,7 @@ def termination(transactions: Transactions) -> Finding:
     decisions, votes = transactions.done[DECISION], transactions.done[VOTE]
     voted = votes[votes.value == YES_VOTE].first("txn", "process")
     waiting = voted[~voted.among(decisions, "txn", "process")]
-    excuse, sure = _unrepaired(transactions), waiting[:0]
+    excuse, sure = _why_unsettled(transactions), waiting[:0]
     if len(waiting) and not excuse:
         own = decisions[decisions.among(voted, "txn", "process") & ~isin(decisions.at, votes.at)]
         sure = waiting[would_record(transactions, waiting, DECISION, own)]
@@ -265,29 +270,35 @@ def termination(transactions: Transactions) -> Finding:
         what = (
             f"no decision has followed {count(len(waiting), 'yes vote')} (first: {transactions.event(waiting.at[0])})"
         )
-        reasons += (f"{what}, but {excuse or 'not all decisions are recorded there'}",)
+        why = excuse or Statement(Why.EVENTS_MISSING, "not all decisions are recorded there")
+        reasons += (why.reworded(f"{what}, but {why}"),)
     return Finding(
-        len(voted), sure.per("txn"), describe, reasons=reasons, facts={"undecided": len(waiting)},
-        rests_on=("quiescence: nothing moved any more at the end (declared)",) * bool(len(waiting) and not excuse),
-    )  # fmt: skip
+        len(voted),
+        sure.per("txn"),
+        describe,
+        reasons=reasons,
+        facts={"undecided": len(waiting)},
+        rests_on=(Statement(Assumed.COVERAGE, "quiescence: nothing moved any more at the end (declared)"),)
+        * bool(len(waiting) and not excuse),
+    )
 
 
-def _unrepaired(transactions: Transactions) -> str:
-    """Why a process that has not decided may still be about to; empty where the run is over and all is repaired."""
+def _why_unsettled(transactions: Transactions) -> Statement | None:
+    """Why an undecided process may still decide; None if the run is over and all failures are repaired."""
     if not transactions.trace.run.quiescent:
-        return "the run is not marked quiescent: it may have ended too early"
+        return Statement(Why.NOT_SETTLED, "the run is not marked quiescent: it may have ended too early")
     last = np.flatnonzero(np.append(transactions.first[1:], True)[: len(transactions.rows)])
     crashed = transactions.kind(Kind.CRASH) | transactions.named("commit.crash")
     down = [transactions.name(at) for at in last[crashed[last]]]
     if down:
-        return f"{listed(down[:3])} {'was' if len(down) == 1 else 'were'} down at the end"
-    return transactions.unhealed or ""
+        return Statement(Why.NOT_SETTLED, f"{listed(down[:3])} {'was' if len(down) == 1 else 'were'} down at the end")
+    return transactions.unhealed
 
 
 # 7.4: a process is uncertain from its yes vote until it knows the decision, and may be blocked for as long
 
-LONGEST = 10
-"""How many uncertain participants are listed one by one."""
+MAX_LISTED = 10
+"""The most uncertain participants that are listed individually."""
 
 
 @commit_rule("atomic-commit.blocking", "yes vote", measured=True)
@@ -303,10 +314,10 @@ def blocking(transactions: Transactions) -> Finding:
     }  # fmt: skip
     clock = next((name for name in ("true_time_ns", "time_ns") if transactions.present(name).any()), "")
     if clock:
-        uncertain, blocked = (_lasted(transactions, clock, start, end) for start in (voted.at, asked))
+        uncertain, blocked = (_durations(transactions, clock, start, end) for start in (voted.at, asked))
         for name, lasted in (("uncertain_ns", uncertain), ("blocked_ns", blocked)):
             facts[name] = {"longest": int(lasted.max(initial=0)), "all": sum(lasted[lasted > 0].tolist())}
-        longest = order_by(-blocked, -uncertain)[:LONGEST]
+        longest = order_by(-blocked, -uncertain)[:MAX_LISTED]
         facts["longest"] = [
             {
                 "process": transactions.name(voted.at[i]),
@@ -328,8 +339,8 @@ def blocking(transactions: Transactions) -> Finding:
     )  # fmt: skip
 
 
-def _lasted(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
-    """ns from events to others, or to the process's last one (-1); -1 where that is not known."""
+def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
+    """The ns from `start` to `end`, where an end of -1 is the process's last event; -1 if unknown."""
     times = transactions.trace.get(clock)
     if times is None:
         return np.full(len(start), -1)
@@ -355,7 +366,7 @@ def _remark(facts: dict[str, Any]) -> str:
 
 
 def _three_phases(execution: Execution) -> bool:
-    """Whether anybody was ever committable, or pre-commits were sent."""
+    """Whether any process was committable, or any pre-commit was sent."""
     state = execution.trace.get("commit.committable")
     ever = state is not None and bool(
         (state.present & (state.values.astype(np.bool_) | (state.texts is not None))).any()
@@ -373,7 +384,7 @@ def pre_commit(transactions: Transactions) -> Finding:
     unready = np.flatnonzero(ready != YES)
     others = members[unready]
     up = others.process == transactions.process[others.at]
-    up |= others.among(transactions.told(PRE_COMMIT, others.txn), "txn", "process")
+    up |= others.among(transactions.reports(PRE_COMMIT, others.txn), "txn", "process")
     up |= transactions.assumed_whole.records(transactions.crashes)[others.process]
     failed = failed_before(transactions, others, up)
     ready[unready] = np.maximum(ready[unready], failed)
@@ -386,7 +397,7 @@ def pre_commit(transactions: Transactions) -> Finding:
         shown = [other for acts in known for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]]
         return transactions.violation(
             "committed-before-pre-commit",
-            f"{process} committed {name} {_ignorance(process, names)}. "
+            f"{process} committed {name} {_describe_uncertainty(process, names)}. "
             f"If {process} fails now, nobody can tell what it decided.",
             transactions.texts_of(*shown, at),
             facts={"transaction": name, "process": process, "not committable": names},
@@ -394,18 +405,18 @@ def pre_commit(transactions: Transactions) -> Finding:
 
     return _each_transaction(
         transactions, commits, _all(commits, members, ready), describe,
-        lambda commit: _unclear(transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT),
+        lambda commit: _why_unclear(transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT),
         reasons=transactions.doubts(DECISION, PRE_COMMIT), rests_on=transactions.past.rests_on,
         method="pre-commits of all operational participants",
         facts={"failed participants excused": int((failed == YES).sum())},
     )  # fmt: skip
 
 
-def _ignorance(process: str, names: Sequence[str]) -> str:
-    """What was wrong at the commit: the process was uncertain itself, or did not know others to be committable."""
-    told = ["while it was uncertain itself"] if process in names else []
+def _describe_uncertainty(process: str, names: Sequence[str]) -> str:
+    """Says what was wrong at the commit: the process was uncertain, or did not know that others were committable."""
+    faults = ["while it was uncertain itself"] if process in names else []
     others = [name for name in names if name != process]
     if others:
         were = "was" if len(others) == 1 else "were"
-        told.append(f"without knowing that {listed(others)}, which had not failed, {were} committable")
-    return " and ".join(told)
+        faults.append(f"without knowing that {listed(others)}, which had not failed, {were} committable")
+    return " and ".join(faults)

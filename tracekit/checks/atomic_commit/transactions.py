@@ -1,4 +1,4 @@
-"""What events say of distributed transactions: who voted, became committable and decided, and who told whom."""
+"""Distributed transactions in a recording: who voted, became committable and decided, and who told whom."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.rules.facts import NOT_KNOWN, Facts
 from tracekit.rules.fields import is_recorded, missing_fields
@@ -23,20 +24,21 @@ NO_VOTE, YES_VOTE = 0, 1
 ABORT, COMMIT = 0, 1
 VOTES, DECISIONS = {"no": NO_VOTE, "yes": YES_VOTE}, {"abort": ABORT, "commit": COMMIT}
 OTHER = -2
-"""A value that is recorded, and is none of those that are looked for."""
+"""A recorded value that is not one of the expected ones."""
 
 
 @immutable
 class Act:
-    """Something that a process does once about a transaction, and how a recording shows it.
+    """Something that a process does once per transaction, and how a recording shows it.
 
     Attributes
     ----------
-    noun: for people.
-    field: what its event has; values: what stands there, as codes; empty: true.
-    events: with which processes do it.
-    messages: what processes send only after they have done it, with the value that this implies; -1: see `said`.
-    said: fields of these messages that tell the value.
+    noun: its name in sentences.
+    field: the field that records it.
+    values: the code of each value of that field. Empty if the field is a boolean.
+    events: the events at which processes do it.
+    messages: the messages that a process sends only afterwards, each with the value that it implies, or -1.
+    value_fields: the fields in which these messages state the value.
     """
 
     noun: str
@@ -44,7 +46,7 @@ class Act:
     values: Mapping[str, int]
     events: tuple[str, ...]
     messages: Mapping[str, int]
-    said: Mapping[str, Mapping[str, int]]
+    value_fields: Mapping[str, Mapping[str, int]]
 
 
 VOTE = Act(
@@ -64,7 +66,7 @@ DECISION = Act(
 
 @immutable
 class Parties(Facts):
-    """Processes, each with a transaction."""
+    """Pairs of a process and a transaction."""
 
     txn: Int64
     process: Int64
@@ -72,82 +74,82 @@ class Parties(Facts):
 
 @immutable
 class Acts(Parties):
-    """What processes did about transactions; value: see `Act`, -1 not known."""
+    """What processes did in transactions. `value` is a code of the `Act`, or -1 if unknown."""
 
     value: Int64
 
 
 @immutable
-class Told(Acts):
-    """What processes had done when they sent a message; listener: who receives it at this event, -1 at its send."""
+class Reports(Acts):
+    """Acts as reported by their process's messages. `listener` is the receiver at a receive, and -1 at a send."""
 
     listener: Int64
 
 
 @immutable
 class Members(Parties):
-    """Each decision (`at`, and its row number) with each participant of its transaction (`process`)."""
+    """Pairs of a decision (`at`, and its row number in `decision`) and a participant of its transaction."""
 
     decision: Int64
 
 
 class Transactions(Timeline):
-    """What events say of transactions."""
+    """The transactions of a run."""
 
     names_from = ("peer", "commit.participants")
 
     @cached_property
     def txn(self) -> Int64:
-        """The transaction that each event is about; -1: none, or it is not recorded."""
+        """The transaction of each event; -1 if it has none, or none is recorded."""
         usable = ~self.kind(Kind.FAULT) & is_recorded(self.execution, "commit.txn")
         return np.where(usable, self.values("commit.txn"), NOT_KNOWN)
 
     def parties(self, events: Bool) -> Parties:
-        """The processes and transactions of some events."""
+        """The process and transaction of each of these events."""
         at = np.flatnonzero(events & (self.txn >= 0))
         return Parties(at, self.txn[at], self.process[at])
 
     @cached_property
     def participants(self) -> Parties:
-        """Who has a vote on which transaction, once each."""
+        """The participants of each transaction, once each."""
         process, at = self.listed("commit.participants")
         listed = Parties(at, self.txn[at], process)
         return listed[listed.txn >= 0].first("txn", "process")
 
     def members(self, decisions: Acts) -> Members:
-        """See `Members`."""
+        """Pairs each decision with each participant of its transaction."""
         which, member = decisions.join(self.participants, "txn")
         return Members(decisions.at[which], decisions.txn[which], self.participants.process[member], which)
 
     @cached_property
     def coordinator(self) -> Int64:
-        """By transaction who began it or asked for votes on it; -1 not known."""
-        found, asks = np.full(int(self.txn.max(initial=0)) + 1, NOT_KNOWN), self.named("commit.vote_request")
+        """By transaction, the process that began it or requested the votes; -1 if unknown."""
+        coordinator, asks = np.full(int(self.txn.max(initial=0)) + 1, NOT_KNOWN), self.named("commit.vote_request")
         begins = self.parties(self.named("commit.begin") | (asks & self.kind(Kind.SEND)))
         asked = self.parties(asks & self.kind(Kind.RECEIVE))
-        found[asked.txn] = self.peer[asked.at]
-        found[begins.txn] = begins.process
-        return found
+        coordinator[asked.txn] = self.peer[asked.at]
+        coordinator[begins.txn] = begins.process
+        return coordinator
 
     @cached_property
     def past(self) -> Past:
         """What a process could know."""
-        answers = {"commit.vote_request": "commit.vote", "commit.pre_commit": "commit.pre_commit_ack"}
-        return Past(self, unique(self.process[self.txn >= 0]), answers)
+        responses = {"commit.vote_request": "commit.vote", "commit.pre_commit": "commit.pre_commit_ack"}
+        return Past(self, unique(self.process[self.txn >= 0]), responses)
 
     # What processes did
 
     @cached_property
     def done(self) -> Mapping[Act, Acts]:
-        """By the events with which they did it."""
+        """Each sort of act, at the events where it was performed."""
         return {act: acts for act, (acts, _) in self._read.items()}
 
     @cached_property
-    def _read(self) -> Mapping[Act, tuple[Acts, tuple[str, ...]]]:
+    def _read(self) -> Mapping[Act, tuple[Acts, tuple[Statement, ...]]]:
         return {act: self._acts(act) for act in (VOTE, PRE_COMMIT, DECISION)}
 
-    def _acts(self, act: Act) -> tuple[Acts, tuple[str, ...]]:
-        """What is recorded, and a reason where some of it cannot be used."""
+    def _acts(self, act: Act) -> tuple[Acts, tuple[Statement, ...]]:
+        """The recorded acts of one sort, and a reason if some cannot be used."""
         value = self._codes(act.field, act.values) if act.values else np.where(self.flags(act.field), 1, NOT_KNOWN)
         at = np.flatnonzero((value != NOT_KNOWN) & ~self.kind(Kind.FAULT))
         usable = (value[at] != OTHER) & (self.txn[at] >= 0)
@@ -157,70 +159,75 @@ class Transactions(Timeline):
             return acts, ()
         first = lost[np.argmin(self.rows[lost])]
         why = f"is neither {' nor '.join(act.values)}" if value[first] == OTHER else "stands without commit.txn"
-        return acts, (f"{count(len(lost), 'value')} of {act.field} cannot be used: at {self.event(first)} it {why}",)
+        return acts, (
+            Statement(
+                Why.FIELD_MISSING,
+                f"{count(len(lost), 'value')} of {act.field} cannot be used: at {self.event(first)} it {why}",
+            ),
+        )
 
     def _codes(self, column: str, values: Mapping[str, int], at: Int64 | slice = slice(None)) -> Int64:
         return self.texts(column, lambda text: values.get(text, OTHER), at)
 
-    def doubts(self, *acts: Act) -> tuple[str, ...]:
-        """Reasons where what processes did is not recorded though its events are, or not so that it can be used."""
+    def doubts(self, *acts: Act) -> tuple[Statement, ...]:
+        """Why these acts are missing although their events are recorded, or are recorded in an unusable form."""
         present = [name for name in ("commit.txn", *(act.field for act in acts)) if self.present(name).any()]
-        reasons: tuple[str, ...] = missing_fields(self.execution, *present)
+        reasons = missing_fields(self.execution, *present)
         for act in () if reasons else acts:
             missing = not len(self.done[act]) and not self.trace.names.isdisjoint(act.events)
             reasons += self._read[act][1] or (missing_fields(self.execution, act.field) if missing else ())
         return reasons
 
-    def told(self, act: Act, txns: Int64) -> Told:
-        """What messages about some transactions show that their senders had done.
+    def reports(self, act: Act, txns: Int64) -> Reports:
+        """The acts that messages about these transactions report of their senders.
 
-        Where a message does not say which vote or decision, its sender's own record does.
+        If a message does not say which vote or decision it was, the sender's own record supplies that.
         """
         at = np.flatnonzero(isin(self.txn, txns))
         kind, value = self.trace.kind[self.rows[at]], self._codes("name", act.messages, at)
         shows = isin(kind, (Kind.SEND, Kind.RECEIVE)) & (value != OTHER)
         at, kind, value = at[shows], kind[shows], value[shows]
-        for field, words in act.said.items():
-            said = self._codes(field, words, at)
-            value = np.where(said == NOT_KNOWN, value, said)
+        for field, words in act.value_fields.items():
+            stated = self._codes(field, words, at)
+            value = np.where(stated == NOT_KNOWN, value, stated)
         received, process, peer = kind == Kind.RECEIVE, self.process[at], self.peer[at]
         sender, listener = np.where(received, peer, process), np.where(received, process, NOT_KNOWN)
-        told = Told(at, self.txn[at], sender, value, listener)[value != OTHER]
-        unsaid, own = np.flatnonzero(told.value == NOT_KNOWN), self.done[act].first("txn", "process")
-        which, done = told[unsaid].join(own, "txn", "process")
-        told.value[unsaid[which]] = own.value[done]
-        return told
+        reports = Reports(at, self.txn[at], sender, value, listener)[value != OTHER]
+        unstated, own = np.flatnonzero(reports.value == NOT_KNOWN), self.done[act].first("txn", "process")
+        which, done = reports[unstated].join(own, "txn", "process")
+        reports.value[unstated[which]] = own.value[done]
+        return reports
 
     def next_of(self, parties: Parties, others: Parties) -> Int64:
-        """The place of each process's first other event on its transaction, from one on; -1: there is none."""
+        """The first of `others` at or after each party's event, in the same process and transaction; -1 if none."""
         which, other = parties.join(others, "txn", "process")
         since = others.at[other] >= parties.at[which]
-        found = np.full(len(parties), len(self.rows))
-        np.minimum.at(found, which[since], others.at[other[since]])
-        return np.where(found < len(self.rows), found, NOT_KNOWN)
+        following = np.full(len(parties), len(self.rows))
+        np.minimum.at(following, which[since], others.at[other[since]])
+        return np.where(following < len(self.rows), following, NOT_KNOWN)
 
     # Failures
 
     @cached_property
     def crashes(self) -> Bool:
-        """Crashes, and restarts: they show one that may not be recorded."""
+        """Crashes, and restarts, which imply a crash that may not be recorded."""
         crashes: Bool = self.kind(Kind.CRASH, Kind.RESTART) | self.named("commit.crash", "commit.restart")
         return crashes
 
     def lost_message(self, parties: Parties) -> Bool:
-        """Whether a message about each transaction was lost, or one that does not say about which."""
+        """Whether a message was lost that is about each transaction, or that names none."""
         lost = np.zeros(len(self.rows), np.bool_)
         lost[self.execution.messages.undelivered] = True
         at = np.flatnonzero(lost[self.rows])
         ours = self.texts("name", lambda name: int(name.startswith("commit.")), at) != 0
-        found: Bool = isin(parties.txn, self.txn[at]) | (ours & (self.txn[at] < 0)).any()
-        return found
+        affected: Bool = isin(parties.txn, self.txn[at]) | (ours & (self.txn[at] < 0)).any()
+        return affected
 
-    # In words
+    # Descriptions
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What everybody voted and decided on the transaction."""
-        txn, table = int(self.txn[places[-1]]), Table(self, places)
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """What each process voted and decided on the transaction."""
+        txn, table = int(self.txn[positions[-1]]), Table(self, positions)
         if txn < 0:
             return None
         for column, act, values in (("vote", VOTE, VOTES), ("decision", DECISION, DECISIONS)):
@@ -231,22 +238,22 @@ class Transactions(Timeline):
         return table.picture(f"Votes and decisions on {self.txn_name(txn)}")
 
     def txn_name(self, txn: int | np.integer[Any]) -> str:
-        """A transaction as the recording names it."""
+        """The name of a transaction in the recording."""
         return str(self.value("commit.txn", np.argmax(self.txn == txn)))
 
     def who(self, parties: Parties) -> list[str]:
-        """Names of processes, each once."""
+        """The distinct names of the processes."""
         return [self.names[process] for process in dict.fromkeys(parties.process.tolist())]
 
     def began(self, txn: int | np.integer[Any]) -> Int64:
-        """The event that lists the participants of a transaction; none where there is no such event."""
+        """The event that lists the participants of a transaction, as an array that is empty if there is none."""
         return self.participants[self.participants.txn == txn][:1].at
 
     def in_causal_order(self, acts: Acts) -> Acts:
-        """A few of them, in an order in which they can have happened."""
+        """Sorts a few acts into an order in which they can have happened."""
         rows = self.rows[acts.at].tolist()
         return acts[[rows.index(row) for row in in_causal_order(self.execution, rows)]]
 
     def texts_of(self, *events: int | np.integer[Any]) -> list[tuple[int, str]]:
-        """Events with what they did."""
+        """Pairs each event with its description."""
         return [(int(at), self.text(at)) for at in events]
