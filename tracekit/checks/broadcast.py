@@ -14,6 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES
@@ -28,84 +29,87 @@ from tracekit.trace.schema import Kind
 
 
 @immutable
-class Steps(Facts):
-    """Broadcasts, or deliveries. life: a number for the process and its start; one that restarts begins anew."""
+class MessageEvents(Facts):
+    """Broadcasts or deliveries. `incarnation` numbers the process and its start, because a restart begins afresh."""
 
-    life: Int64
+    incarnation: Int64
     message: Int64
 
 
 @immutable
-class Common(Facts):
-    """Messages that two lives delivered: the one at `at`, the other at `there`."""
+class SharedDeliveries(Facts):
+    """Messages that two incarnations both delivered: one at `at`, the other at `there`."""
 
     there: Int64
-    life: Int64
+    incarnation: Int64
     other: Int64
 
 
 class Broadcasts(Timeline):
-    """What events say of messages to all."""
+    """The broadcasts and deliveries of a run."""
 
     @cached_property
-    def broadcast(self) -> Steps:
-        """Where messages are broadcast."""
-        return self._steps("broadcast.broadcast")
+    def broadcast(self) -> MessageEvents:
+        """The events that broadcast a message."""
+        return self._events("broadcast.broadcast")
 
     @cached_property
-    def delivered(self) -> Steps:
-        """Where they are delivered."""
-        return self._steps("broadcast.deliver")
+    def delivered(self) -> MessageEvents:
+        """The events that deliver a message."""
+        return self._events("broadcast.deliver")
 
-    def _steps(self, name: str) -> Steps:
+    def _events(self, name: str) -> MessageEvents:
         at = np.flatnonzero(self.named(name))
-        life: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
-        return Steps(at, life[at], self.values("broadcast.message")[at])
+        incarnation: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
+        return MessageEvents(at, incarnation[at], self.values("broadcast.message")[at])
 
     def message(self, at: int) -> str:
-        """The message of an event, for a sentence."""
+        """The message of an event, for use in a sentence."""
         return str(self.value("broadcast.message", at))
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What each process delivered, in its order, around the events in question."""
-        table, asked = Table(self, places), self.delivered.message[isin(self.delivered.at, places)]
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """What each process delivered, in order, around the events in question."""
+        table, asked = Table(self, positions), self.delivered.message[isin(self.delivered.at, positions)]
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
-            found = np.flatnonzero(isin(own.message, asked))
-            for k in range(max(0, found[0] - 2), min(len(own), found[-1] + 3, found[0] + 8)) if len(found) else ():
+            shown = np.flatnonzero(isin(own.message, asked))
+            for k in range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8)) if len(shown) else ():
                 table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", self.message(own.at[k]))
         return table.picture("Messages in the order in which each process delivered them")
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Deliveries that do not say of what."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports deliveries that do not name their message."""
         nameless = self.delivered.at[self.delivered.message < 0]
         why = f"{count(len(nameless), 'delivery')} without broadcast.message"
         return missing_fields(self.execution, *needs) or tuple(
-            f"{why} (first: {self.event(at)})" for at in nameless[:1]
+            Statement(Why.FIELD_MISSING, f"{why} (first: {self.event(at)})") for at in nameless[:1]
         )
 
     @cached_property
-    def unrecorded(self) -> str:
-        """Why a message may have been broadcast though that is not recorded; empty where it cannot."""
+    def unrecorded(self) -> Statement | None:
+        """Why a message may have been broadcast without a record of it; None if it cannot have been."""
         if (self.broadcast.message < 0).any():
-            return "some broadcasts do not say of what (broadcast.message)"
+            return Statement(Why.FIELD_MISSING, "some broadcasts do not say of what (broadcast.message)")
         if len(unique(self.process[self.broadcast.at])) < (self.trace.run.n or np.inf):
-            return "not every process is known to record its broadcasts (`n` in tracekit.run says how many there are)"
+            return Statement(
+                Why.EVENTS_MISSING,
+                "not every process is known to record its broadcasts (`n` in tracekit.run says how many there are)",
+            )
         name = self.texts("name")[self.broadcast.at[:1]]
-        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0])) or ""
+        return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0]))
 
 
 @rule(Broadcasts, "broadcast.integrity", "delivery", "broadcast.message", method="deliveries, by process and message")
 def integrity(b: Broadcasts) -> Finding:
     """A process delivers a message at most once, and only if it was broadcast before."""
-    delivered, sent = (steps[steps.message >= 0] for steps in (b.delivered, b.broadcast))
+    delivered, sent = (events[events.message >= 0] for events in (b.delivered, b.broadcast))
     case, source = delivered.join(sent, "message")
     early = Past(b, unique(b.process), {}).precedes(delivered.at[case], sent.at[source])
     answers = np.full(len(delivered), MAYBE if b.unrecorded else NO)
     answers[case[early]] = NO
     answers[case[~early]] = YES
 
-    def again(alike: Steps) -> Violation:
+    def again(alike: MessageEvents) -> Violation:
         (first, second), message = alike.at[:2], b.message(alike.at[0])
         return b.violation(
             "delivered-again",
@@ -121,13 +125,13 @@ def integrity(b: Broadcasts) -> Finding:
         return b.violation(
             "delivered-before-broadcast" if len(later) else "never-broadcast",
             f"{name} delivered {message}, {what}. Only messages that were broadcast may be delivered.",
-            [(place, b.text(place)) for place in (at, *later)], facts={"process": name, "message": message},
+            [(position, b.text(position)) for position in (at, *later)], facts={"process": name, "message": message},
         )  # fmt: skip
 
+    why = b.unrecorded and b.unrecorded.reworded(f"no broadcast of its message is recorded, but {b.unrecorded}")
     return together(
-        b, "delivery", one("at", per=["life", "message"], of=delivered, describe=again, examined=0),
-        every(delivered, answers, unsent, f"no broadcast of its message is recorded, but {b.unrecorded}",
-              certain=isin(np.arange(len(delivered)), case[early])),
+        b, "delivery", one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
+        every(delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])),
     )  # fmt: skip
 
 
@@ -137,16 +141,16 @@ def integrity(b: Broadcasts) -> Finding:
 )  # fmt: skip
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
-    steps = b.delivered[b.delivered.message >= 0].first("life", "message").by("at")
-    one, other = steps.join(steps, "message")
-    both = Common(steps.at[one], steps.at[other], steps.life[one], steps.life[other])
-    pairs = both[both.life < both.other].per("life", "other")
+    events = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
+    one, other = events.join(events, "message")
+    both = SharedDeliveries(events.at[one], events.at[other], events.incarnation[one], events.incarnation[other])
+    pairs = both[both.incarnation < both.other].per("incarnation", "other")
     both, same = pairs.facts, np.diff(pairs.of) == 0
-    turned = np.flatnonzero(same & (np.diff(both.there) < 0))
-    turned = turned[np.unique(pairs.of[turned], return_index=True)[1]]  # one for each pair
+    reordered = np.flatnonzero(same & (np.diff(both.there) < 0))
+    reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]  # One for each pair.
 
     def describe(i: int) -> Violation:
-        (first, second), (last, before) = (places[turned[i] :][:2] for places in (both.at, both.there))
+        (first, second), (last, before) = (positions[reordered[i] :][:2] for positions in (both.at, both.there))
         names, messages = [b.name(first), b.name(before)], [b.message(first), b.message(second)]
         who = names[1] if names[0] != names[1] else "after a restart it"
         return b.violation(
@@ -158,4 +162,4 @@ def total_order(b: Broadcasts) -> Finding:
             rivals=(second, last),
         )
 
-    return every(both[turned], np.full(len(turned), NO), describe, examined=len(pairs))
+    return every(both[reordered], np.full(len(reordered), NO), describe, examined=len(pairs))

@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.results import Violation
 from tracekit.rules.answers import answer
@@ -20,29 +21,29 @@ from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
-EVENTS = 2000
-"""Events that a picture takes into account."""
+MAX_PICTURED = 2000
+"""The most events that a picture shows."""
 
 
 @immutable
 class Orders(Facts):
-    """Orders that loyal generals give, or obey."""
+    """Orders that loyal generals give or obey."""
 
     battle: Int64
     order: Int64
 
 
 class Generals(Timeline):
-    """What events say of orders."""
+    """The orders of a run."""
 
     @cached_property
     def given(self) -> Orders:
-        """By loyal commanders."""
+        """The orders of loyal commanders."""
         return self._orders("generals.command")
 
     @cached_property
     def obeyed(self) -> Orders:
-        """By loyal lieutenants."""
+        """The orders that loyal lieutenants obey."""
         return self._orders("generals.obey")
 
     def _orders(self, name: str) -> Orders:
@@ -52,45 +53,53 @@ class Generals(Timeline):
         return self.in_file_order(Orders(at, battle[at], order[at]))
 
     @cached_property
-    def doubt(self) -> str:
-        """Why orders without a battle may be of several; empty where nothing says so."""
+    def doubt(self) -> Statement | None:
+        """Why orders that name no battle may belong to different ones; None if nothing suggests that."""
         again = len(self.given) > 1 or len(unique(self.process[self.obeyed.at])) < len(self.obeyed)
         unnamed = again and not self.present("generals.battle").any()
-        return "orders are given or obeyed several times, and generals.battle is not recorded" if unnamed else ""
+        return (
+            Statement(Why.AMBIGUOUS, "orders are given or obeyed several times, and generals.battle is not recorded")
+            if unnamed
+            else None
+        )
 
     def battle(self, at: int) -> str:
-        """`` in battle 3``; nothing where there is only one."""
+        """The phrase `` in battle 3``; empty if there is only one."""
         return f" in battle {self.value('generals.battle', at)}" if self.present("generals.battle")[at] else ""
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Orders that are not recorded, or in another type."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports orders that are missing or of the wrong type."""
         obeyed = self.named("generals.obey")
         missing = missing_fields(self.execution, "generals.order") if obeyed.any() else ()
         return missing or self.partly_recorded(obeyed, "generals.battle")
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What each general was told, by whom, and what he did."""
-        table, battles = Table(self, places), self.values("generals.battle")
-        here = battles == battles[places[-1]]
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """What each general was told, by whom, and what the general did."""
+        table, battles = Table(self, positions), self.values("generals.battle")
+        here = battles == battles[positions[-1]]
         names = [f"{name}, traitor" if name in self.byzantine else name for name in self.names]
         heard = self.named("generals.order") & self.kind(Kind.RECEIVE) & self.honest[self.process] & (self.peer >= 0)
-        for at in np.flatnonzero(here & (heard | self.named("generals.command", "generals.obey")))[:EVENTS]:
+        for at in np.flatnonzero(here & (heard | self.named("generals.command", "generals.obey")))[:MAX_PICTURED]:
             order = self.value("generals.order", at)
             verb = "commands" if self.named("generals.command")[at] else "obeys"
             column, what = (f"{names[self.peer[at]]} says", order) if heard[at] else ("does", f"{verb}: {order}")
             table.add(at, names[self.process[at]], column, what)
-        said = [f"{name} says" for name in names]
-        return table.picture(f"What each loyal general heard{self.battle(places[-1])}, and what he did", said)
+        columns = [f"{name} says" for name in names]
+        return table.picture(f"What each loyal general heard{self.battle(positions[-1])}, and what he did", columns)
 
     @cached_property
-    def broken_assumptions(self) -> tuple[str, ...]:
-        """Oral messages need more than 3m generals for m traitors (3)."""
+    def broken_assumptions(self) -> tuple[Statement, ...]:
+        """Oral messages need more than 3m generals to tolerate m traitors (section 3)."""
         traitors = self.byzantine
         n = self.trace.run.n or len(unique(self.process[self.named("generals.init", "generals.obey")]))
         if 3 * len(traitors) < n:
             return ()
         who = f"{listed(traitors)} {'are traitors' if traitors[1:] else 'is a traitor'}"
-        return (f"{who} among {count(n, 'general')}: oral messages need more than {3 * len(traitors)}.",)
+        return (
+            Statement(
+                Assumed.FAULTS, f"{who} among {count(n, 'general')}: oral messages need more than {3 * len(traitors)}."
+            ),
+        )
 
 
 @rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle")
@@ -116,18 +125,18 @@ def agreement(g: Generals) -> Finding:
 
 @rule(Generals, "generals.validity", "obeyed order", method="orders obeyed, against those given")
 def validity(g: Generals) -> Finding:
-    """IC2: if the commander is loyal, every loyal lieutenant obeys the order that he sends."""
+    """IC2: if the commander is loyal, every loyal lieutenant obeys the commander's order."""
     lieutenant, commander = g.obeyed.join(g.given, "battle")
     obeyed, given = g.obeyed[lieutenant], g.given[commander]
 
     def describe(i: int) -> Violation:
         at, source = int(obeyed.at[i]), int(given.at[i])
-        order, wanted = (g.value("generals.order", place) for place in (at, source))
+        order, wanted = (g.value("generals.order", position) for position in (at, source))
         return g.violation(
             "loyal-order-not-obeyed",
             f"{g.name(at)} obeyed the order {order}{g.battle(at)}, but {g.name(source)}, a loyal commander, had "
             f"ordered {wanted}. All loyal lieutenants must obey a loyal commander.",
-            [(place, g.text(place)) for place in (source, at)],
+            [(position, g.text(position)) for position in (source, at)],
             facts={"general": g.name(at), "commander": g.name(source), "orders": [wanted, order]},
         )
 

@@ -14,17 +14,19 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts, first_difference
 from tracekit.rules.rule import Finding, never, one, rule
 from tracekit.rules.table import Table
 from tracekit.rules.timeline import Timeline
+from tracekit.vocabulary.zab import describe_transaction
 
 
 @immutable
 class Leaders(Facts):
-    """Where a server is established as the leader of an epoch."""
+    """Events at which a server is established as the leader of an epoch."""
 
     server: Int64
     epoch: Int64
@@ -41,7 +43,7 @@ class Transactions(Facts):
 
 @immutable
 class Links(Facts):
-    """Neighbours in a log: `zxid` at `at` directly follows `previous` at `before`."""
+    """Neighbours in a log: `zxid` at position `at` directly follows `previous` at position `before`."""
 
     zxid: Int64
     before: Int64
@@ -53,45 +55,45 @@ class Zab(Timeline):
 
     @cached_property
     def logged(self) -> Transactions:
-        """Every log, in its order."""
+        """The transactions of every log, in order."""
         zxid = self.numbers("zab.zxid")
         at = np.flatnonzero(self.named("zab.log") & (zxid >= 0))
         return Transactions(at, self.process[at], zxid[at], self.values("zab.digest")[at])
 
     @cached_property
     def links(self) -> Links:
-        """Only the first copy of a transaction counts: a server that reconnects may be sent proposals again."""
+        """Only the first copy of a transaction counts, because a server that reconnects may get proposals again."""
         log = self.logged.first("server", "zxid").by("at")
         return Links(log.at[1:], log.zxid[1:], log.at[:-1], log.zxid[:-1])[np.diff(log.server) == 0]
 
     @cached_property
     def snapshot(self) -> Int64:
-        """Shape (names,): the zxid of each server's newest snapshot; -1: none is recorded."""
+        """Shape (names,): the zxid of each server's newest snapshot; -1 if none is recorded."""
         newest, at = np.full(len(self.names), -1), self.named("zab.snapshot")
         np.maximum.at(newest, self.process[at], self.numbers("zab.zxid")[at])
         return newest
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Transactions without a zxid."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports transactions without a zxid."""
         vague = np.flatnonzero(self.named("zab.log") & (self.numbers("zab.zxid") < 0) & ("zab.zxid" in needs))
-        return tuple(f"zab.zxid is missing at {self.event(at)}" for at in vague[:1])
+        return tuple(Statement(Why.FIELD_MISSING, f"zab.zxid is missing at {self.event(at)}") for at in vague[:1])
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
-        table, log = Table(self, places), self.logged
-        shown = log[isin(log.zxid, log.zxid[isin(log.at, places)])].by("zxid")
+        table, log = Table(self, positions), self.logged
+        shown = log[isin(log.zxid, log.zxid[isin(log.at, positions)])].by("zxid")
         if "previous" in facts:
-            for at, zxid, when in zip(places, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
+            for at, zxid, when in zip(positions, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
                 table.add(at, self.name(at), when, zxid)
             return table.picture("Neighbours in the log")
         disputed = facts.get("extra", facts.get("zxid"))
         for at, zxid, digest in zip(shown.at, map(hex, shown.zxid), shown.digest, strict=True):
-            text = self.text(at).partition(": ")[2] or "logged"
+            text = describe_transaction(self.trace.fields(int(self.rows[at]))) or "logged"
             if "processes" in facts and digest >= 0:
                 text = f"digest {self.value('zab.digest', at)}"
             table.add(at, self.name(at), zxid, text, wrong=zxid == disputed)
         if "lacks" in facts:
-            table.add(places[-1], facts["lacks"], facts["extra"], "skipped")
+            table.add(positions[-1], facts["lacks"], facts["extra"], "skipped")
         return table.picture("What each server's log has at these zxids", map(hex, shown.zxid))
 
 
@@ -117,7 +119,7 @@ def one_leader(zab: Zab) -> Finding:
 
     return one(
         "server", per=["epoch"], of=known, describe=describe, certain=known.at >= 0,
-        undecided=at[leaders.epoch < 0], why="the epoch is not recorded (zab.epoch)",
+        undecided=at[leaders.epoch < 0], why=Statement(Why.FIELD_MISSING, "the epoch is not recorded (zab.epoch)"),
     )  # fmt: skip
 
 
@@ -142,9 +144,14 @@ def same_transaction(zab: Zab) -> Finding:
         )
 
     return one(
-        "digest", per=["zxid"], of=copies, describe=describe, certain=copies.at >= 0,
-        undecided=copies.at[copies.digest < 0], why="its content is not recorded (zab.digest)",
-    )  # fmt: skip
+        "digest",
+        per=["zxid"],
+        of=copies,
+        describe=describe,
+        certain=copies.at >= 0,
+        undecided=copies.at[copies.digest < 0],
+        why=Statement(Why.FIELD_MISSING, "its content is not recorded (zab.digest)"),
+    )
 
 
 @log_rule("zab.log-order", "transaction", "zab.zxid", method="neighbours in each log")
@@ -188,7 +195,15 @@ def same_history(zab: Zab) -> Finding:
         )
 
     return one(
-        "previous", per=["zxid"], of=links[sure], describe=describe, doubt="".join(zab.unreadable("zab.zxid")),
-        examined=int((np.diff(groups.bounds) > 1).sum()) - len(unsure), undecided=unsure.at,
-        why="the logs differ before it, which a snapshot may explain (name data folders that include the snapshots)",
-    )  # fmt: skip
+        "previous",
+        per=["zxid"],
+        of=links[sure],
+        describe=describe,
+        doubt=next(iter(zab.unreadable("zab.zxid")), None),
+        examined=int((np.diff(groups.bounds) > 1).sum()) - len(unsure),
+        undecided=unsure.at,
+        why=Statement(
+            Why.EVENTS_MISSING,
+            "the logs differ before it, which a snapshot may explain (name data folders that include the snapshots)",
+        ),
+    )

@@ -27,8 +27,13 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return name.removeprefix("zab.")
     zxid = fields.get("zab.zxid")
     phrase = PHRASES[name].format(zxid=hex(zxid) if isinstance(zxid, int) else "?", epoch=fields.get("zab.epoch", "?"))
-    what = " ".join(str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field))
+    what = describe_transaction(fields)
     return f"{phrase}: {what}" if what else phrase
+
+
+def describe_transaction(fields: Mapping[str, Any]) -> str:
+    """The operation and path of a transaction, such as ``setData /a``; empty if neither is recorded."""
+    return " ".join(str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field))
 
 
 VOCABULARY = Vocabulary(
