@@ -1,5 +1,7 @@
-"""Snapshots with markers, to be read beside Chandy & Lamport 1985, "Distributed snapshots: determining global states of
-distributed systems". A channel leads from a process p to a process q."""
+"""Snapshots with markers. A channel leads from a process p to a process q.
+
+Read this beside Chandy & Lamport 1985, "Distributed snapshots: determining global states of distributed systems".
+"""
 
 from __future__ import annotations
 
@@ -7,11 +9,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from tracekit.base.arrays import order_by
-from tracekit.checks.snapshot.breaches import forbid
-from tracekit.checks.snapshot.channel_states import as_recorded, listing
+from tracekit.checks.snapshot.channel_states import compare_channel_states, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
-from tracekit.checks.snapshot.traffic import NEVER, Channels
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
+from tracekit.checks.snapshot.violations import forbid
 from tracekit.rules.rule import Finding, rule
 
 
@@ -39,14 +41,14 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield forbid(
         s, c, "marker-not-sent",
         "{p} recorded its state for snapshot {s} and sent no marker to {q}. It must send one along every channel.",
-        "sender_recorded further_sent", (state < marker) & (marker == NEVER) & ((further < NEVER) | s.ended),
+        "sender_recorded further_sent", (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
         absent="marker_sent",
     )  # fmt: skip
     yield forbid(
         s, c, "message-before-marker",
         "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must go "
         "first: {q} takes what comes before it for older than the snapshot.",
-        "sender_recorded further_sent marker_sent", (state < marker) & (marker < NEVER) & (further < marker),
+        "sender_recorded further_sent marker_sent", (state < marker) & (marker < UNRECORDED) & (further < marker),
     )  # fmt: skip
 
 
@@ -58,25 +60,35 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s, c, "recorded-late",
         "{q} received a marker of snapshot {s} and went on with other messages before it recorded its state. A process "
         "records its state on the first marker.",
-        "marker_received went_on receiver_recorded", (marker < further) & (further < state), absent="receiver_recorded",
+        "marker_received went_on receiver_recorded", (marker < further) & (further < state),
+        absent="receiver_recorded", subject="receiver",
     )  # fmt: skip
     yield forbid(
-        s, c, "never-recorded",
+        s,
+        c,
+        "never-recorded",
         "{q} received a marker of snapshot {s} and never recorded its state. A process does so on the first marker.",
-        "marker_received", (marker < state) & (state == further) & s.ended, absent="receiver_recorded",
-    )  # fmt: skip
+        "marker_received",
+        (marker < state) & (state == further) & s.ended,
+        absent="receiver_recorded",
+        subject="receiver",
+    )
 
 
 def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Section 2: channels are error-free and deliver messages in the order sent."""
     later = replace(c, went_on=s.traffic.next_received(c, c.marker_sent))
     yield forbid(
-        s, later, "marker-lost",
+        s,
+        later,
+        "marker-lost",
         "{q} received a message from {p}, but not the marker of snapshot {s} that {p} had sent before it. The "
         "algorithm needs channels that lose nothing.",
-        "marker_sent went_on", (c.marker_received == NEVER) & (later.went_on < NEVER), absent="marker_received",
-    )  # fmt: skip
-    c = c[(c.marker_sent < NEVER) & (c.marker_received < NEVER)]
+        "marker_sent went_on",
+        (c.marker_received == UNRECORDED) & (later.went_on < UNRECORDED),
+        absent="marker_received",
+    )
+    c = c[(c.marker_sent < UNRECORDED) & (c.marker_received < UNRECORDED)]
     yield forbid(
         s, c, "message-lost",
         "{q} received the marker of snapshot {s} from {p}, but not {messages}, which {p} had sent before it. The "
@@ -104,7 +116,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield forbid(
         s, c, "channel-not-recorded",
         "{q} received the marker of snapshot {s} from {p} and never recorded the state of that channel.",
-        "marker_received", (c.receiver_recorded < NEVER) & (marker < state) & (state == NEVER) & s.ended,
+        "marker_received", (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
         absent="channel_recorded",
     )  # fmt: skip
     yield forbid(
@@ -112,7 +124,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. What arrives until then belongs "
         "to the channel's state.", "channel_recorded marker_received", state < marker, absent="marker_received",
     )  # fmt: skip
-    c = listing(s, c[(marker < state) & (c.receiver_recorded < NEVER)])
+    c = with_listed_messages(s, c[(marker < state) & (c.receiver_recorded < UNRECORDED)])
     yield forbid(
         s, c, "first-channel-not-empty",
         "{q} recorded {messages} in the channel from {p} for snapshot {s}. This channel is empty, because {q} "
@@ -121,7 +133,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0), names=s.names_in(c),
     )  # fmt: skip
     c = c[c.marker_received > c.receiver_recorded]
-    yield from as_recorded(
+    yield from compare_channel_states(
         s, c, s.received_between(c, c.receiver_recorded, c.marker_received),
         "The channel's state is what arrives after {q}'s own recording and before the marker.",
         "{q} recorded the messages of the channel from {p} for snapshot {s} in another order than they arrived.",

@@ -1,4 +1,4 @@
-"""The global state that a snapshot records, however it was taken: whether it is one, its total, and its proof."""
+"""The global state that a snapshot records, whatever the algorithm: its consistency, its total and its certificate."""
 
 from __future__ import annotations
 
@@ -9,10 +9,11 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.checks.snapshot.breaches import breach, forbid, snapshot_name
 from tracekit.checks.snapshot.reading import Snapshots
-from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
+from tracekit.checks.snapshot.violations import Subject, describe_violation, forbid, snapshot_name
 from tracekit.order.cuts import Cut
 from tracekit.results import Violation
 from tracekit.rules.answers import answer, unless
@@ -20,8 +21,8 @@ from tracekit.rules.facts import expand_ranges
 from tracekit.rules.rule import Finding, every, together
 from tracekit.trace.schema import Kind
 
-LONGEST = 3_000
-"""Events in a certificate, at most."""
+MAX_CERTIFICATE_EVENTS = 3_000
+"""The most events in a certificate."""
 ONCE = {
     "sender_recorded": ("recorded-twice", "{p} recorded its state {times} times for snapshot {s}. Once is right."),
     "marker_sent": ("two-markers", "{p} sent {q} {times} markers of snapshot {s}. One goes along each channel."),
@@ -29,27 +30,32 @@ ONCE = {
         "channel-recorded-twice", "{q} recorded the channel from {p} {times} times for snapshot {s}. Once is right.",
     ),
 }  # fmt: skip
-"""What is done once in a snapshot: its anomaly, and a sentence."""
+"""What happens only once per snapshot, with the anomaly and the summary for a repeat."""
 
 
 def once(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """In each snapshot, a process records its state once, and each channel has one marker and one recorded state."""
-    return (_once(s, s.notes[sort][s.notes[sort].among(c, "snapshot")], *ONCE[sort]) for sort in ONCE)
+    return (_once(s, c, sort) for sort in ONCE)
 
 
-def _once(s: Snapshots, notes: Notes, anomaly: str, sentence: str) -> Finding:
+def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
+    (anomaly, sentence), notes = (
+        ONCE[sort],
+        s.notes[sort][s.notes[sort].among(c, "snapshot")],
+    )
+    subject: Subject = "sender" if sort == "sender_recorded" else "channel"
     alike = notes.per("snapshot", "sender", "receiver")
     several = alike.where(np.diff(alike.bounds) > 1)
 
     def describe(notes: Notes) -> Violation:
-        return breach(s, anomaly, notes, sentence, notes.at[:3], times=len(notes))
+        return describe_violation(s, anomaly, notes, subject, sentence, notes.at[:3], times=len(notes))
 
     return Finding(len(alike), several, describe, lambda: several)
 
 
 def consistent(s: Snapshots, c: Channels) -> Finding:
-    """No recorded state includes the receipt of a message whose send is not in the sender's."""
-    c = c[(c.sender_recorded < NEVER) & (c.receiver_recorded < NEVER)]
+    """No recorded state includes the receipt of a message whose send is missing from the sender's state."""
+    c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     return forbid(
         s, c, "inconsistent-cut",
         "In snapshot {s}, the state of {q} includes the receipt of {messages}, but the state of {p} lacks the send. "
@@ -59,10 +65,10 @@ def consistent(s: Snapshots, c: Channels) -> Finding:
 
 
 def total_conserved(s: Snapshots, whole: Channels) -> Finding:
-    """What all processes and channels of a complete snapshot hold adds up to the declared total."""
+    """The processes and channels of a complete snapshot hold the declared total between them."""
     id, value, stated = s.coded("snapshot.id"), s.numbers("snapshot.value"), s.present("snapshot.value")
     at = unique(np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded]))
-    silent = at[~stated[at] & (s.sizes(at) != 0)]  # an empty channel holds nothing
+    silent = at[~stated[at] & (s.sizes(at) != 0)]  # An empty channel holds nothing.
     cases = whole[~isin(whole.snapshot, id[silent]) & (len(s.totals) == 1)].first("snapshot")
     at, held = at[isin(id[at], cases.snapshot) & stated[at]], np.zeros(len(cases), np.int64)
     np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
@@ -70,21 +76,26 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
 
     def describe(i: int) -> Violation:
         sentence = f"Snapshot {{s}} adds up to {held[i]:,}. The system always holds {s.totals[0]:,} in total."
-        return breach(s, "total-not-conserved", cases[[i]], sentence, at[id[at] == cases.snapshot[i]][:4])
+        return describe_violation(
+            s, "total-not-conserved", cases[[i]], "snapshot", sentence, at[id[at] == cases.snapshot[i]][:4]
+        )
 
     return every(
-        cases, unless(strangers, answer(isin(held, s.totals))), describe, "another process may have taken part"
+        cases,
+        unless(strangers, answer(isin(held, s.totals))),
+        describe,
+        Statement(Why.EVENTS_MISSING, "another process may have taken part"),
     )
 
 
-def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[str] = ()) -> Finding:
-    """What the rules say of these snapshots.
+def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
+    """Combines the findings of an algorithm's rules with those about the global state.
 
-    One inconsistent cut comes first, since it is the easiest to understand. Then causes before their effects.
+    One inconsistent cut comes first, because it is the easiest to understand. After that, causes precede their effects.
     """
     if s.cyclic:
         return Finding(0)
-    missing = np.maximum(np.maximum(c.sender_recorded, c.receiver_recorded), c.channel_recorded) == NEVER
+    missing = np.maximum(np.maximum(c.sender_recorded, c.receiver_recorded), c.channel_recorded) == UNRECORDED
     whole = c[~isin(c.snapshot, c.snapshot[missing])]
     complete, in_flight = len(unique(whole.snapshot)), int(s.sizes(whole.channel_recorded).clip(0).sum())
     facts = {"unfinished": len(unique(c.snapshot)) - complete, "messages recorded in channels": in_flight}
@@ -93,61 +104,82 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[str] = (
     cuts = consistent(s, c)
     first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
     other_cuts = replace(cuts, broken=cuts.broken[1:], certain=lambda: cuts.certain()[1:])
-    found = together(
-        s, "channel", first_cut, *rules, other_cuts, total_conserved(s, whole), examined=complete,
+    finding = together(
+        s,
+        "channel",
+        first_cut,
+        *rules,
+        other_cuts,
+        total_conserved(s, whole),
+        examined=complete,
         by_unit={
             "snapshots": complete,
             "recorded states": int(s.notes["sender_recorded"].among(c, "snapshot").sum()),
             "channel states": int(s.notes["channel_recorded"].among(c, "snapshot").sum()),
         },
-        reasons=(*reasons, *_not_judged(s, c, whole)), facts=facts,
+        reasons=(*reasons, *_why_undecided(s, c, whole)),
+        facts=facts,
         remark=f"{count(complete, 'complete snapshot')}, {count(in_flight, 'message')} in their channels{total}",
-        rests_on=() if len(s.declared[0]) else ("channels: those that carried a message (assumed)",),
+        rests_on=()
+        if len(s.declared[0])
+        else (Statement(Assumed.MEMBERS, "channels: those that carried a message (assumed)"),),
         broken_assumptions=_crashes(s),
-    )  # fmt: skip
-    holds = not (len(found.broken) or found.reasons or s.unreadable())
-    return replace(found, certificate=certificate(s, whole)) if holds else found
+    )
+    holds = not (len(finding.broken) or finding.reasons or s.unreadable())
+    return replace(finding, certificate=certificate(s, whole)) if holds else finding
 
 
-def _not_judged(s: Snapshots, c: Channels, whole: Channels) -> Iterator[str]:
-    """What was not recorded and would have to be judged."""
+def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[Statement]:
+    """Why the snapshots cannot be judged in full."""
     if not len(whole):
-        yield "no snapshot is complete: each lacks the state of a process or of a channel"
-    silent = int((s.sizes(c.channel_recorded[c.channel_recorded < NEVER]) < 0).sum())
+        yield Statement(
+            Why.EVENTS_MISSING, "no snapshot is complete: each lacks the state of a process or of a channel"
+        )
+    silent = int((s.sizes(c.channel_recorded[c.channel_recorded < UNRECORDED]) < 0).sum())
     if silent:
-        yield f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)"
+        yield Statement(
+            Why.FIELD_MISSING, f"{count(silent, 'recorded channel')} without a list of messages (snapshot.messages)"
+        )
     if len(s.totals) > 1:
-        yield f"snapshot.total differs: {listed([f'{total:,}' for total in s.totals[:3]])}"
+        yield Statement(
+            Why.CONTRADICTORY, f"snapshot.total differs: {listed([f'{total:,}' for total in s.totals[:3]])}"
+        )
     held = np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded])
     if len(s.totals) and (~s.present("snapshot.value")[held] & (s.sizes(held) != 0)).any():
-        yield "some recorded states do not say what they hold of the total (snapshot.value)"
+        yield Statement(
+            Why.FIELD_MISSING, "some recorded states do not say what they hold of the total (snapshot.value)"
+        )
 
 
-def _crashes(s: Snapshots) -> tuple[str, ...]:
+def _crashes(s: Snapshots) -> tuple[Statement, ...]:
     crashed = unique(s.process[s.kind(Kind.CRASH, Kind.RESTART)])
     names = [s.names[p] for p in crashed[s.members[crashed]]]
-    return (f"{listed(names)} crashed; the algorithm assumes that no process does",) if names else ()
+    return (
+        (Statement(Assumed.FAULTS, f"{listed(names)} crashed; the algorithm assumes that no process does"),)
+        if names
+        else ()
+    )
 
 
 def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
-    """For the first complete snapshots, an order of events that leads through the recorded state.
+    """For the first complete snapshots, an order of events that passes through the recorded state.
 
-    Events of the computation between the state in which the algorithm began and the one in which it had ended: first
-    those in the recorded state, then the others. As the cut is consistent, that is an order in which they can have
-    happened (Chandy & Lamport 1985, section 4, theorem 1).
+    It covers the computation from the state in which the algorithm began to the one in which it ended: first the events
+    in the recorded state, then the others. Because the cut is consistent, they can have happened in that order (Chandy
+    & Lamport 1985, section 4, theorem 1).
     """
-    out: list[dict[str, Any]] = []
-    left = LONGEST
+    proofs: list[dict[str, Any]] = []
+    left = MAX_CERTIFICATE_EVENTS
     for snapshot in unique(whole.snapshot):
         c = whole[whole.snapshot == snapshot]
         states = unique(np.append(c.sender_recorded, c.receiver_recorded))
         ends = s.end_of_state(states)
-        before, after = _linearized(s, states, ends, c.channel_recorded)
+        before, after = _linearize(s, states, ends, c.channel_recorded)
         left -= len(before) + len(after)
         if left < 0:
             break
         included = zip(states, (ends - s.begin[states]).tolist(), strict=True)
-        out.append(
+        proofs.append(
             {
                 "snapshot": snapshot_name(s, snapshot),
                 "events in the recorded state": {s.name(at): number for at, number in included},
@@ -155,10 +187,10 @@ def certificate(s: Snapshots, whole: Channels) -> list[dict[str, Any]]:
                 "after": [s.event(at) for at in after],
             }
         )
-    return out
+    return proofs
 
 
-def _linearized(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tuple[Int64, Int64]:
+def _linearize(s: Snapshots, states: Int64, ends: Int64, channels: Int64) -> tuple[Int64, Int64]:
     order, begin, process = s.execution.happens_before, s.begin[states], s.process[states]
     first = states[[np.argmin(order.lamport(s.rows[states]))]]
     begun, ended = (Cut.past(order, s.rows[at]).counts[process] for at in (first, np.append(states, channels)))

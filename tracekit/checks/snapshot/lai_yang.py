@@ -1,7 +1,7 @@
-"""Snapshots with coloured messages, to be read beside Lai & Yang 1987, "On distributed snapshots".
+"""Snapshots with coloured messages. Read this beside Lai & Yang 1987, "On distributed snapshots".
 
-A channel leads from a process p to a process q. A process is white until it records its state, then red. Snapshots are
-numbered, and so are colours: a message is red for the snapshots up to its colour.
+A channel leads from a process p to a process q. A process is white until it records its state, and red afterwards.
+Snapshots and colours are numbered: a message is red for every snapshot up to its colour.
 """
 
 from __future__ import annotations
@@ -12,12 +12,13 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.checks.snapshot.breaches import forbid
-from tracekit.checks.snapshot.channel_states import as_recorded, listing
+from tracekit.checks.snapshot.channel_states import compare_channel_states, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
-from tracekit.checks.snapshot.traffic import NEVER, Channels, Notes
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
+from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
 from tracekit.rules.rule import Finding, rule
 
@@ -31,26 +32,33 @@ def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with coloured messages follow the algorithm's rules, and record a state the system can have been in."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
-        why = "colours are numbers of snapshots, and snapshot.id is not a positive integer"
+        why = Statement(
+            Why.FIELD_MISSING, "colours are numbers of snapshots, and snapshot.id is not a positive integer"
+        )
         return Finding(0, reasons=(why,))
     c = s.channels(difference(snapshots, s.marked))
     rules = *once(s, c), *colors(s), *channel_states(s, c)
     return judge(s, c, *rules, reasons=[*_not_recorded(s)])
 
 
-def _not_recorded(s: Snapshots) -> Iterator[str]:
+def _not_recorded(s: Snapshots) -> Iterator[Statement]:
     if (s.colors < 0).any():
-        yield f"{count(int((s.colors < 0).sum()), 'message')} without a colour (snapshot.color)"
+        yield Statement(
+            Why.FIELD_MISSING, f"{count(int((s.colors < 0).sum()), 'message')} without a colour (snapshot.color)"
+        )
     states = s.notes["sender_recorded"].at
     presumed = states[(s.end_of_state(states) < states) & ~s.flags("snapshot.before_receive")[states]]
     if len(presumed):
         first = s.event(presumed[0])
-        yield f"{first} does not say whether its state includes the last message received (snapshot.before_receive)"
+        yield Statement(
+            Why.FIELD_MISSING,
+            f"{first} does not say whether its state includes the last message received (snapshot.before_receive)",
+        )
 
 
 @immutable
 class Colored(Notes):
-    """Messages of a wrong colour for a snapshot, and where the processes at both ends recorded their states for it."""
+    """Messages with the wrong colour for a snapshot, and where their sender and receiver recorded their states."""
 
     sender_recorded: Int64
     receiver_recorded: Int64
@@ -61,14 +69,14 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     states, sent, color = s.notes["sender_recorded"], s.computation, s.colors
     turned = np.zeros(len(s.rows), np.int64)
     np.maximum.at(turned, s.end_of_state(states.at), states.snapshot)
-    process, arrived = s.running_max(turned), sent.received < NEVER
+    process, arrived = s.running_max(turned), sent.received < UNRECORDED
     sender = np.where(sent.stray, color, process[sent.at])
     receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
 
     def rule(anomaly: str, broken: Bool, snapshot: Int64, sentence: str, shown: str, absent: str = "") -> Finding:
         number = np.flatnonzero(broken & (color >= 0) & (sent.sender >= 0) & (sent.receiver >= 0))
         notes = Notes(sent.at[number], snapshot[number], sent.sender[number], sent.receiver[number])
-        recorded = (s.first_place(notes, end) for end in ("sender_recorded", "receiver_recorded"))
+        recorded = (s.first_position(notes, end) for end in ("sender_recorded", "receiver_recorded"))
         c = Colored(notes.at, notes.snapshot, notes.sender, notes.receiver, *recorded)
         return forbid(s, c, anomaly, sentence, shown, (np.arange(len(c)), number), absent=absent)
 
@@ -91,15 +99,15 @@ def colors(s: Snapshots) -> Iterator[Finding]:
 
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """A channel's state is the white messages that q had not received when it turned red."""
-    c = c[(c.sender_recorded < NEVER) & (c.receiver_recorded < NEVER)]
+    c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     yield forbid(
         s, c, "channel-not-recorded", "{q} never recorded the channel from {p} for snapshot {s}.", "receiver_recorded",
-        (c.channel_recorded == NEVER) & s.ended, absent="channel_recorded",
+        (c.channel_recorded == UNRECORDED) & s.ended, absent="channel_recorded",
     )  # fmt: skip
-    c = listing(s, c)
+    c = with_listed_messages(s, c)
     sender, receiver = s.cut(c)
     late, lost = s.traffic.late(c, sender, receiver), s.lost_before(c, sender)
-    yield from as_recorded(
+    yield from compare_channel_states(
         s, c, (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
         "The channel's state is what {p} sent before its recording and {q} had not received at its own.",
     )  # fmt: skip

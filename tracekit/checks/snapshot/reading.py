@@ -1,4 +1,4 @@
-"""What a recording says of snapshots, and of the computation whose states they record."""
+"""Reads the snapshots in a recording, and the computation whose states they record."""
 
 from __future__ import annotations
 
@@ -11,8 +11,9 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.checks.snapshot.traffic import NEVER, Channels, Messages, Notes, Pairs, Traffic
+from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Messages, Notes, Pairs, Traffic
 from tracekit.order.matching import Origin
 from tracekit.rules.facts import expand_ranges
 from tracekit.rules.fields import missing_fields
@@ -20,15 +21,15 @@ from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
-CROSSING = 2_000
-"""Markers that a picture can tell from messages; of more, it shows no cut."""
+MAX_PICTURED_MARKERS = 2_000
+"""With more markers than this, a picture shows no cut."""
 INIT, RECORD, MARKER, CHANNEL_STATE = (f"snapshot.{name}" for name in ("init", "record", "marker", "channel_state"))
 
 
 class Event(NamedTuple):
-    """A sort of events about channels: their name, their kind (None: any), and the end that records them.
+    """A sort of snapshot event: its name, its kind (None for any), and the end of the channel that records it.
 
-    first: whether it may be a process's first event, so that a recording without its beginning lacks it.
+    first: whether it may be a process's first event, so that a log that starts late lacks it.
     """
 
     name: str
@@ -44,7 +45,7 @@ EVENTS = {
     "receiver_recorded": Event(RECORD, None, "receiver", True),
     "channel_recorded": Event(CHANNEL_STATE, None, "receiver", False),
 }
-"""By the columns of `Channels`."""
+"""The sort of event behind each column of `Channels`."""
 
 
 class Snapshots(Timeline):
@@ -53,27 +54,27 @@ class Snapshots(Timeline):
     names_from = ("peer", "snapshot.channel_from", "snapshot.outgoing")
 
     def coded(self, column: str) -> Int64:
-        """A column of integers, or of texts as codes; -1 where absent."""
+        """A column of integers, or of strings as codes; -1 where absent."""
         return np.maximum(self.texts(column), self.numbers(column))
 
-    def said(self, values: Int64, at: Int64, other_end: Int64) -> Int64:
-        """What events say in a column, or where they say nothing, the events at the other ends of their messages."""
+    def at_either_end(self, values: Int64, at: Int64, other_end: Int64) -> Int64:
+        """The value at each event, or else the value at the other end of its message."""
         return np.where(values[at] >= 0, values[at], values[other_end])
 
-    # Notes on channels
+    # Snapshot events
 
     @cached_property
     def notes(self) -> Mapping[str, Notes]:
-        """What is recorded about snapshots, where it says about which, by sort (`EVENTS`)."""
-        id, process, marker = self.coded("snapshot.id"), self.process, self._exchanged[0]
-        sent, received = marker[~marker.stray], marker[marker.received < NEVER]
+        """The events that name their snapshot and their channel, by sort (see `EVENTS`)."""
+        id, process, marker = self.coded("snapshot.id"), self.process, self._split_messages[0]
+        sent, received = marker[~marker.stray], marker[marker.received < UNRECORDED]
         states, channels = np.flatnonzero(self.named(RECORD)), np.flatnonzero(self.named(CHANNEL_STATE))
         own = Notes(states, id[states], process[states], process[states])
         notes = {
             "sender_recorded": own,
-            "marker_sent": Notes(sent.at, self.said(id, sent.at, sent.end), sent.sender, sent.receiver),
+            "marker_sent": Notes(sent.at, self.at_either_end(id, sent.at, sent.end), sent.sender, sent.receiver),
             "marker_received": Notes(
-                received.end, self.said(id, received.end, received.at), received.sender, received.receiver
+                received.end, self.at_either_end(id, received.end, received.at), received.sender, received.receiver
             ),
             "receiver_recorded": own,
             "channel_recorded": Notes(channels, id[channels], self._channel_from(channels), process[channels]),
@@ -85,18 +86,18 @@ class Snapshots(Timeline):
 
     @cached_property
     def marked(self) -> Int64:
-        """Snapshots that are taken with markers."""
+        """The snapshots that are taken with markers."""
         sent, received = self.notes["marker_sent"], self.notes["marker_received"]
         return union(sent.snapshot, received.snapshot)
 
     @cached_property
     def declared(self) -> tuple[Int64, Int64]:
-        """Senders and receivers of the declared channels."""
+        """The senders and receivers of the declared channels."""
         receiver, at = self.listed("snapshot.outgoing")
         return self.process[at], receiver
 
     def channels(self, snapshots: Int64) -> Channels:
-        """Every channel in each of these snapshots: declared ones, and those that carried a message."""
+        """Every channel in each of these snapshots. A channel exists if it is declared or carried a message."""
         ends = [self.declared, (self.computation.sender, self.computation.receiver)]
         ends += [(notes.sender, notes.receiver) for notes in self.notes.values()]
         sender, receiver = (np.concatenate(end) for end in zip(*ends, strict=True))
@@ -104,63 +105,67 @@ class Snapshots(Timeline):
         distinct = unique(sender[carried] * len(self.names) + receiver[carried])
         sender, receiver = np.divmod(np.tile(distinct, len(snapshots)), len(self.names))
         c = Notes(sender, np.repeat(snapshots, len(distinct)), sender, receiver)
-        places = {sort: self.first_place(c, sort) for sort in EVENTS}
-        further = self.traffic.next_sent(c, places["sender_recorded"]), self._next_step(places["marker_received"])
-        earliest = np.minimum.reduce(list(places.values()))
-        return Channels(earliest, c.snapshot, sender, receiver, **places, further_sent=further[0], went_on=further[1])
+        positions = {sort: self.first_position(c, sort) for sort in EVENTS}
+        further = self.traffic.next_sent(c, positions["sender_recorded"]), self._next_step(positions["marker_received"])
+        earliest = np.minimum.reduce(list(positions.values()))
+        return Channels(
+            earliest, c.snapshot, sender, receiver, **positions, further_sent=further[0], went_on=further[1]
+        )
 
-    def first_place(self, c: Notes, sort: str) -> Int64:
-        """Where the first note of a sort stands, on a channel or the state of its end; `NEVER`: there is none."""
-        found, notes, event = np.full(len(c), NEVER), self.notes[sort], EVENTS[sort]
+    def first_position(self, c: Notes, sort: str) -> Int64:
+        """The position of the first event of a sort for each channel or its end; `UNRECORDED` if there is none."""
+        first, notes, event = np.full(len(c), UNRECORDED), self.notes[sort], EVENTS[sort]
         channel, note = c.join(notes, "snapshot", *([event.by] if event.name == RECORD else ["sender", "receiver"]))
-        np.minimum.at(found, channel, notes.at[note])
-        return found
+        np.minimum.at(first, channel, notes.at[note])
+        return first
 
     def cut(self, c: Channels) -> tuple[Int64, Int64]:
-        """For each channel the first events of its sender and of its receiver that their recorded states lack."""
+        """For each channel, the first event of its sender and of its receiver that their recorded states exclude."""
         return self.end_of_state(c.sender_recorded), self.end_of_state(c.receiver_recorded)
 
     def end_of_state(self, recorded: Int64) -> Int64:
-        """The first event that a recorded state lacks: the recording, or the receipt that led to it."""
+        """The first event that a recorded state excludes: the recording itself, or the receipt that triggered it."""
         states = self.notes["sender_recorded"].at
-        return np.append(np.where(self._led_by >= 0, self._led_by, states), NEVER)[np.searchsorted(states, recorded)]
+        return np.append(np.where(self._trigger >= 0, self._trigger, states), UNRECORDED)[
+            np.searchsorted(states, recorded)
+        ]
 
     @cached_property
-    def _led_by(self) -> Int64:
-        """For each recorded state the receipt of the red message that led to it, just before it; -1: none did."""
-        states, received = self.notes["sender_recorded"], np.append(self.computation.received, NEVER)
+    def _trigger(self) -> Int64:
+        """For each recorded state, the receipt of the red message that triggered it; -1 if none did."""
+        states, received = self.notes["sender_recorded"], np.append(self.computation.received, UNRECORDED)
         receipts = np.append(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
         last = receipts[np.searchsorted(receipts[:-1], states.at) - 1]
         message = np.searchsorted(received[:-1], last)
         color = np.append(self.colors, -1)[message]
         red = (received[message] == last) & (last >= self.begin[states.at]) & ((color >= states.snapshot) | (color < 0))
-        before, said = self.flags("snapshot.before_receive"), self.present("snapshot.before_receive")
-        # Who never says so is taken to have recorded its state before a red message that it received right then
-        silent = ~said[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
+        before, stated = self.flags("snapshot.before_receive"), self.present("snapshot.before_receive")
+        # A process that never says so is assumed to record its state before the red message that it just received.
+        silent = ~stated[states.at] & ~self.assumed_whole.records(before)[states.sender] & (color >= 0)
         return np.where(red & (before[states.at] | silent), last, -1)
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """How many first events of each process its recorded state has: a cut, through the processes that have one."""
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """The cut: how many events each process's recorded state includes, for the processes that have one."""
         states = self.notes["sender_recorded"]
         names = {code: self.value("snapshot.id", at) for code, at in zip(states.snapshot, states.at, strict=True)}
         own = states[isin(states.snapshot, [code for code, name in names.items() if name == facts.get("snapshot")])]
-        if not len(own) or len(self.notes["marker_sent"]) > CROSSING:
+        if not len(own) or len(self.notes["marker_sent"]) > MAX_PICTURED_MARKERS:
             return None
         first, starts = self.end_of_state(own.at), self.execution.program_order.starts
         cut = {self.names[p]: int(at - starts[p]) for p, at in zip(own.sender, first, strict=True)}
-        markers = [self.event(at) for at in self.notes["marker_sent"].at]  # they are no part of any state
+        markers = [self.event(at) for at in self.notes["marker_sent"].at]  # They are not part of any state.
         return {"picture": "cut", "cut": cut, "snapshot": facts["snapshot"], "markers": markers}
 
     @cached_property
     def totals(self) -> Int64:
-        """The conserved quantity of the whole system, as declared; several contradict each other."""
+        """The declared values of the system's conserved total. More than one is a contradiction."""
         totals: Int64 = unique(self.numbers("snapshot.total")[self.present("snapshot.total")])
         return totals
 
     # Messages of the computation
 
     def sizes(self, at: Int64) -> Int64:
-        """How many messages recorded states of channels list; -1 where that is not recorded."""
+        """How many messages each recorded channel state lists; -1 if that is not recorded."""
         column, rows = self.trace.lists("snapshot.messages"), self.rows[at]
         if column is None:
             return np.full(len(at), -1)
@@ -168,7 +173,7 @@ class Snapshots(Timeline):
 
     @cached_property
     def own(self) -> Bool:
-        """Shape (n,): events of the algorithm that takes the snapshots."""
+        """Shape (n,): the events that belong to the snapshot algorithm."""
         names = (name for name in self.trace.names if name.startswith("snapshot."))
         return self.named(*names) | self.present("snapshot.id")
 
@@ -180,14 +185,14 @@ class Snapshots(Timeline):
         return isin(np.arange(len(self.names)), np.concatenate(named))
 
     @cached_property
-    def _exchanged(self) -> tuple[Messages, Messages]:
-        """Markers, and messages of the computation: receipts in their order, then sends without one."""
+    def _split_messages(self) -> tuple[Messages, Messages]:
+        """The markers, and the messages of the computation. Each lists receipts in order, then unreceived sends."""
         matched, unreceived = self.execution.messages, self.kind(Kind.SEND)
         receipts = np.flatnonzero(self.kind(Kind.RECEIVE))
         sends = matched.send_of[self.rows[receipts]]
         sends[isin(self.rows[receipts], matched.uncertain)] = -1
         sent = np.where(sends >= 0, self.positions[sends], receipts)
-        if matched.origin is Origin.MATCHED:  # a marker at the place of another message: some are not recorded
+        if matched.origin is Origin.MATCHED:  # A marker matched with another message shows a gap.
             channel = self.process[sent] * len(self.names) + self.process[receipts]
             wrong = isin(channel, channel[self.own[sent] != self.own[receipts]])
             sends, sent = np.where(wrong, -1, sends), np.where(wrong, receipts, sent)
@@ -196,7 +201,7 @@ class Snapshots(Timeline):
         others = np.flatnonzero(unreceived)
         at, end = np.append(sent, others), np.append(receipts, others)
         every = Messages(
-            at, np.append(receipts, np.full(len(others), NEVER)),
+            at, np.append(receipts, np.full(len(others), UNRECORDED)),
             np.append(self.peer[receipts], self.process[others]), np.append(self.process[receipts], self.peer[others]),
         )  # fmt: skip
         marker, own = (named[at] | named[end] for named in (self.named(MARKER), self.own))
@@ -207,13 +212,13 @@ class Snapshots(Timeline):
 
     @property
     def computation(self) -> Messages:
-        """Messages between members, but for those of the algorithm; in the order received."""
-        return self._exchanged[1]
+        """The messages between members, except those of the algorithm, in the order received."""
+        return self._split_messages[1]
 
     @cached_property
     def colors(self) -> Int64:
-        """The colour of each message of the computation; -1: not recorded."""
-        return self.said(self.numbers("snapshot.color"), self.computation.at, self.computation.end)
+        """The colour of each message of the computation; -1 if it is not recorded."""
+        return self.at_either_end(self.numbers("snapshot.color"), self.computation.at, self.computation.end)
 
     @cached_property
     def traffic(self) -> Traffic:
@@ -221,25 +226,25 @@ class Snapshots(Timeline):
         return Traffic(self.computation, len(self.names), len(self.rows))
 
     def received_between(self, c: Channels, since: Int64, before: Int64) -> Pairs:
-        """The messages of each channel that were received at a place or behind it, and before another."""
+        """The messages of each channel that were received at or after `since` and before `before`."""
         channel, message = expand_ranges(
-            *(np.searchsorted(self.computation.received, place) for place in (since, before))
+            *(np.searchsorted(self.computation.received, position) for position in (since, before))
         )
         own = self.computation.sender[message] == c.sender[channel]
         return channel[own], message[own]
 
     def _next_step(self, at: Int64) -> Int64:
-        """The process's next send or receipt of the computation; `NEVER`: there is none."""
+        """The process's next send or receipt in the computation; `UNRECORDED` if there is none."""
         steps, end = np.zeros(len(self.rows) + 1, np.bool_), len(self.rows)
         steps[self.computation.at] = steps[np.minimum(self.computation.received, end)] = True
-        places, process = np.append(np.flatnonzero(steps[:end]), end), np.append(self.process, -1)
-        following = places[np.searchsorted(places, np.minimum(at, end))]
-        return np.where((following < end) & (process[following] == process[np.minimum(at, end)]), following, NEVER)
+        positions, process = np.append(np.flatnonzero(steps[:end]), end), np.append(self.process, -1)
+        following = positions[np.searchsorted(positions, np.minimum(at, end))]
+        return np.where((following < end) & (process[following] == process[np.minimum(at, end)]), following, UNRECORDED)
 
-    # What messages are called in the states of channels
+    # The names of messages in channel states
 
-    def called(self, messages: Messages) -> pa.StringArray:
-        """The names of messages: snapshot.item, or else message, as either end records them."""
+    def names_of(self, messages: Messages) -> pa.StringArray:
+        """The name of each message: snapshot.item, or else its id, as recorded at either end."""
         columns = [column for column in map(self.trace.get, ("snapshot.item", "message")) if column is not None]
         names = (
             column.take(self.rows[at]).to_arrow().cast(pa.string())
@@ -248,22 +253,22 @@ class Snapshots(Timeline):
         )
         return pc.coalesce(pa.nulls(len(messages), pa.string()), *names)
 
-    def is_called(self, names: pa.StringArray) -> Bool:
-        """Which names are those of recorded messages."""
+    def is_known_name(self, names: pa.StringArray) -> Bool:
+        """Which of these names belong to recorded messages."""
         columns = [column for column in map(self.trace.get, ("snapshot.item", "message")) if column is not None]
-        found = [pc.is_in(names, value_set=column.to_arrow().cast(pa.string())) for column in columns]
+        matches = [pc.is_in(names, value_set=column.to_arrow().cast(pa.string())) for column in columns]
         none = np.zeros(len(names), np.bool_)
-        called: Bool = np.logical_or.reduce([none, *(one.to_numpy(zero_copy_only=False) for one in found)])
-        return called
+        known: Bool = np.logical_or.reduce([none, *(one.to_numpy(zero_copy_only=False) for one in matches)])
+        return known
 
     def has_name(self, messages: Messages) -> Bool:
-        """Which messages record their names as others do."""
+        """Which messages have a snapshot.item, or all if no message has one."""
         present = self.present("snapshot.item")
         named: Bool = present[messages.at] | present[messages.end] | (not present.any())
         return named
 
     def listed_names(self, at: Int64) -> pa.StringArray:
-        """The names that the recorded states of channels list, one state after another."""
+        """The names that these channel states list, concatenated."""
         column = self.trace.lists("snapshot.messages")
         if column is None or not isinstance(column.items, Column):
             return pa.array([], pa.string())
@@ -273,21 +278,20 @@ class Snapshots(Timeline):
 
     @cached_property
     def lists_names(self) -> Bool:
-        """Shape (names,): processes that list some message by a recorded name; others may call messages otherwise."""
+        """Shape (names,): processes that list some message by a recorded name. Others may use different names."""
         notes = self.notes["channel_recorded"]
         receiver = np.repeat(notes.receiver, np.maximum(self.sizes(notes.at), 0))
-        return isin(np.arange(len(self.names)), receiver[self.is_called(self.listed_names(notes.at))])
+        return isin(np.arange(len(self.names)), receiver[self.is_known_name(self.listed_names(notes.at))])
 
     def names_in(self, c: Channels) -> Callable[[int], list[str]]:
-        """The names that the recorded state of a channel lists, by the number of the channel."""
+        """A function from the number of a channel to the names that its recorded state lists."""
         return lambda i: self.listed_names(c.channel_recorded[[i]]).to_pylist()
 
-    # What did not happen, and what is only not recorded
+    # What did not happen, and what is merely not recorded
 
     @cached_property
     def ended(self) -> bool:
-        """Whether the run was left alone until nothing moved, and no message is under way: what is missing would never
-        have come."""
+        """Whether the run was quiescent at its end with no message in flight, so that nothing more would come."""
         under_way, member = self.positions[self.execution.messages.undelivered], np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
@@ -297,8 +301,8 @@ class Snapshots(Timeline):
         """Shape (names,): processes whose first recorded event is their start."""
         return isin(np.arange(len(self.names)), self.process[self.first & self.named(INIT)])
 
-    def tells(self, sort: str) -> Bool:
-        """Shape (names,): processes that record every event of a sort: others, each with what it is about."""
+    def records_sort(self, sort: str) -> Bool:
+        """Shape (names,): processes that record events of this sort, always with their snapshot and channel."""
         event = EVENTS[sort]
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
@@ -308,55 +312,67 @@ class Snapshots(Timeline):
 
     @cached_property
     def lost(self) -> Int64:
-        """Numbers of messages that were evidently never received: their receivers record others of the same name."""
+        """The messages that were evidently never received, because their receivers record others of that name."""
         sent, names = self.computation, self.texts("name")
-        number, received = np.flatnonzero(sent.received == NEVER), sent.received < NEVER
+        number, received = np.flatnonzero(sent.received == UNRECORDED), sent.received < UNRECORDED
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
         evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
-        lost: Int64 = number[
-            evident & np.append(self.assumed_whole.processes & self.started, False)[sent.receiver[number]]
-        ]
+        whole = np.append(self.assumed_whole.processes & self.started, False)
+        lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost
 
     def lost_before(self, c: Channels, sent: Int64) -> Pairs:
-        """The messages of each channel that were sent before a place, and evidently never received."""
+        """The messages of each channel that were sent before `sent` and evidently never received."""
         lost = self.computation[self.lost]
         channel, message = c.join(lost, "sender", "receiver")
         before = lost.at[message] < sent[channel]
         return channel[before], self.lost[message[before]]
 
     def whole(self, c: Channels) -> Bool:
-        """Channels whose senders record what they send, and whose receivers record what they receive."""
-        sent, under_way = self.computation, self.computation.received == NEVER
+        """The channels whose senders record their sends and whose receivers record their receipts."""
+        sent, under_way = self.computation, self.computation.received == UNRECORDED
         received = ~under_way
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
         receives = isin(c.receiver, sent.receiver[received]) & ~isin(c.receiver, sent.receiver[under_way])
-        whole: Bool = (
-            sends & receives & self.assumed_whole.processes[c.sender] & self.assumed_whole.processes[c.receiver]
-        )
+        whole_log = self.assumed_whole.processes
+        whole: Bool = sends & receives & whole_log[c.sender] & whole_log[c.receiver]
         return whole
 
     @cached_property
     def cyclic(self) -> bool:
-        """Whether messages form a cycle that no execution can have, before events of members."""
+        """Whether some member's events follow an impossible cycle of messages."""
         order = self.execution.happens_before
         return bool(len(order.cycle) and self.members[self.trace.process[order.unordered]].any())
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Events that do not say which snapshot or channel they are about, and messages of which no send is known."""
-        reasons: list[str] = list(missing_fields(self.execution, "snapshot.id"))
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports events that name no snapshot or channel, cycles, and receipts without a send."""
+        reasons = list(missing_fields(self.execution, "snapshot.id"))
         vague = self.named(RECORD, MARKER, CHANNEL_STATE)
         for notes in self.notes.values():
             vague[notes.at] = False
         if vague.any() and not reasons:
             fields = "snapshot.id, and peer or snapshot.channel_from"
             first = self.event(int(np.argmax(vague)))
-            reasons.append(f"{first} does not say which snapshot or which channel it is about ({fields})")
+            reasons.append(
+                Statement(
+                    Why.FIELD_MISSING, f"{first} does not say which snapshot or which channel it is about ({fields})"
+                )
+            )
         if self.cyclic:
-            reasons.append("messages form a cycle: their ids, or the order within a process, are recorded wrongly")
+            reasons.append(
+                Statement(
+                    Why.CONTRADICTORY,
+                    "messages form a cycle: their ids, or the order within a process, are recorded wrongly",
+                )
+            )
         strays = self.computation.at[self.computation.stray]
         if len(strays):
             first = self.event(strays.min())
-            reasons.append(f"{count(len(strays), 'message')} received of which no send is recorded (first: {first})")
+            reasons.append(
+                Statement(
+                    Why.EVENTS_MISSING,
+                    f"{count(len(strays), 'message')} received of which no send is recorded (first: {first})",
+                )
+            )
         return tuple(reasons)
