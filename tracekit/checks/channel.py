@@ -1,4 +1,4 @@
-"""Channels: what they did to messages, and what they may not do.
+"""Channels: what they did to messages, and what they must not do.
 
 Cachin, Guerraoui & Rodrigues 2011, "Introduction to Reliable and Secure Distributed Programming", section 2.4.
 """
@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
@@ -26,7 +27,7 @@ from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
 
 Fact = Callable[[int, int], Any]
-"""A number or a name, by the rows of a message's receive and of its send."""
+"""Computes a fact from the rows of a message's receive and send."""
 
 
 def messages_recorded(execution: Execution) -> bool:
@@ -36,34 +37,35 @@ def messages_recorded(execution: Execution) -> bool:
 
 @immutable
 class Receipts(Facts):
-    """Messages where they were received."""
+    """Receives, each with the row of its send."""
 
     send: Int64
 
 
 class Channels(RowView):
-    """Messages by their ends. The channel from p to q is all that p sends to q."""
+    """The sends and receives of a run. The channel from p to q carries everything that p sends to q."""
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self.declared_whole = execution.derive(DeclaredWhole)
 
-    def missing(self, kind: Kind, rows: Int64) -> tuple[Bool, str]:
-        """Which messages may have another end, a `kind`, that is not recorded; and why. rows: of the end that is."""
+    def missing(self, kind: Kind, rows: Int64) -> tuple[Bool, Statement | None]:
+        """Which of these messages may have an unrecorded other end of this `kind`, and why."""
         nameless = self.messages.nameless[kind is Kind.RECEIVE]
         if self.messages.identified and len(nameless):
-            return np.full(len(rows), True), f"{len(nameless):,} {kind.label}s carry no message id"
+            return np.full(len(rows), True), Statement(
+                Why.FIELD_MISSING, f"{len(nameless):,} {kind.label}s carry no message id"
+            )
         process, name = np.asarray(self.peer[rows], np.int64), self.trace.get("name")
         names = np.full(len(rows), -1) if name is None else name.values[rows]
-        possible, why = self.declared_whole.may_be_missing(kind, process, names)
-        return possible, why or ""
+        return self.declared_whole.may_be_missing(kind, process, names)
 
     def channel(self, sender: Codes, receiver: Codes) -> Int64:
-        """A number for each channel."""
+        """A code for each channel."""
         return sender.astype(np.int64) * len(self.trace.processes) + receiver
 
     def first_receipts(self) -> Receipts:
-        """Where messages came first to a process; of those that were sent only once."""
+        """The first receipt at each process of every message that was sent only once."""
         messages = self.messages
         first = messages.send_of >= 0
         first[messages.repeated] = first[messages.uncertain] = False
@@ -71,18 +73,19 @@ class Channels(RowView):
         return Receipts(rows, messages.send_of[rows])
 
     def forbid(
-        self, anomaly: str, rows: Int64, sentence: str, explained: Bool | bool = False, why: str = "", of: int = 0,
-        **facts: Fact,
+        self, anomaly: str, rows: Int64, sentence: str, explained: Bool | bool = False, why: Statement | None = None,
+        of: int = 0, **facts: Fact,
     ) -> Finding:  # fmt: skip
-        """What no message may do.
+        """A rule that no message may break.
 
         Parameters
         ----------
-        rows: of the receives (of messages that never arrived: the sends) that do it. of: how many there are.
-        sentence: with ``{send}`` and ``{receive}``, the events; ``{message}``, its id; and the facts. Of a fact
-            ``delay_ns``, ``{delay}`` is the duration in words.
-        explained: whether that may be due to what is not recorded, and why.
-        facts: more numbers and names behind the sentence, by the rows of the receive and the send.
+        rows: the receives that break it, or the sends if the messages never arrived.
+        sentence: the summary, with placeholders for the events ``{send}`` and ``{receive}``, the id ``{message}``, and
+            the facts. For a fact such as ``delay_ns``, ``{delay}`` is the duration in words.
+        explained, why: whether something that is not recorded may explain it, and what.
+        of: how many messages were examined.
+        facts: further numbers and names for the violation.
         """
 
         def describe(i: int) -> Violation:
@@ -120,19 +123,22 @@ def no_creation(c: Channels) -> Iterator[Finding]:
     explained, why = c.missing(Kind.SEND, messages.orphans)
     yield c.forbid(
         "received-but-never-sent", messages.orphans, "{receive} received message {message}, which nobody sent.",
-        explained, f"no send of its message is recorded, but {why}",
+        explained, why and why.reworded(f"no send of its message is recorded, but {why}"),
     )  # fmt: skip
     received = len(messages.receives) + len(messages.nameless[1])
     for rows, doubt in (
-        (messages.nameless[1], "it carries no message id"),
-        (messages.ambiguous, "several processes sent that message id; put the sender's name into it"),
+        (messages.nameless[1], Statement(Why.FIELD_MISSING, "it carries no message id")),
+        (
+            messages.ambiguous,
+            Statement(Why.AMBIGUOUS, "several processes sent that message id; put the sender's name into it"),
+        ),
     ):
         yield Finding(received - len(rows), undecided=rows, why=doubt)
     yield not_before_it_was_sent(c)
 
 
 def not_before_it_was_sent(c: Channels) -> Finding:
-    """No receives wait for each other, each for a send that comes after another of them."""
+    """There is no cycle of receives in which each waits for a send that follows another of them."""
     cycles = c.execution.happens_before.cycles
 
     def describe(i: int) -> Violation:
@@ -176,19 +182,19 @@ def right_ends(c: Channels, receives: Int64) -> Iterator[Finding]:
 
 
 def same_contents(c: Channels, receives: Int64) -> Iterator[Finding]:
-    """What a message says (`domain.message_*`) does not change on its way."""
+    """The contents of a message (`domain.message_*`) do not change in transit."""
     for name, column in c.trace.columns.items():
         if is_content(name):
             differ = receives[column.differs(receives, c.messages.send_of[receives])]
-            yield _changed(c, differ[~_another_copy(c, differ, column)], name, column)
+            yield _forbid_change(c, differ[~_another_copy(c, differ, column)], name, column)
 
 
 def is_content(name: str) -> bool:
-    """Whether a column has something that a message says."""
+    """Whether a column holds part of a message's contents."""
     return name.partition(".")[2].startswith("message_")
 
 
-def _changed(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:
+def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:
     return c.forbid(
         "contents-changed", rows,
         "Message {message} had {field} {sent} when {send} sent it, and {received} when {receive} received it.",
@@ -198,8 +204,10 @@ def _changed(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:
 
 
 def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
-    """Whether the sender sent the message several times, and one copy had, or may have had, the value received.
-    Lists of several copies are not compared."""
+    """Whether the message was sent several times and some copy had, or may have had, the received value.
+
+    List columns are not compared across copies.
+    """
     again: Bool = isin(rows, c.messages.uncertain)
     if not again.any() or isinstance(column, ListColumn):
         return again
@@ -212,25 +220,25 @@ def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
 
 
 def perfect_links(c: Channels) -> Iterator[Finding]:
-    """PL2 and PL1: a reliable channel delivers each message once, and at last."""
+    """PL2 and PL1: a reliable channel delivers each message at most once, and eventually."""
     messages = c.messages
     yield c.forbid(
         "delivered-twice", messages.repeated,
         "{receive} received message {message} again. Its channel is declared reliable: each message arrives once.",
     )  # fmt: skip
     explained: Bool | bool = True
-    why = "the run is not marked quiescent: it may have been under way"
+    why: Statement | None = Statement(Why.NOT_SETTLED, "the run is not marked quiescent: it may have been under way")
     if c.trace.run.quiescent:
         explained, why = c.missing(Kind.RECEIVE, messages.undelivered)
     yield c.forbid(
         "never-delivered", messages.undelivered,
         "Message {message}, sent at {receive}, never arrived. Its channel is declared reliable.",
-        explained, f"no receipt of its message is recorded, but {why}", of=len(messages.sends),
+        explained, why and why.reworded(f"no receipt of its message is recorded, but {why}"), of=len(messages.sends),
     )  # fmt: skip
 
 
 def _without_ids(c: Channels) -> Finding:
-    """What channels that are declared FIFO and reliable cannot have done, whatever was sent."""
+    """Without message ids, checks what channels that are declared FIFO and reliable cannot have done."""
     messages, rules = c.messages, []
     if messages.origin is Origin.MATCHED:
         rules = [not_before_it_was_sent(c)]
@@ -243,7 +251,7 @@ def _without_ids(c: Channels) -> Finding:
             receiver=lambda row, send: c.process(row),
         )]  # fmt: skip
     communication = int(c.trace.is_kind(Kind.SEND, Kind.RECEIVE).sum())
-    reason = f"{communication:,} sends and receives carry no message id (column message)"
+    reason = Statement(Why.FIELD_MISSING, f"{communication:,} sends and receives carry no message id (column message)")
     return together(c, "message", *rules, examined=0, reasons=(reason,))
 
 
@@ -262,8 +270,8 @@ def _facts(c: Channels) -> dict[str, int]:
 
 def _remark(facts: Mapping[str, int]) -> str:
     lost, again = facts.get("of these, recorded as lost", 0), facts["received again"]
-    said = ((lost, "lost"), (facts["undelivered"] - lost, "lost or in flight"), (again, "received again"))
-    return ", ".join(f"{count(number, 'message')} {what}" for number, what in said if number)
+    counts = ((lost, "lost"), (facts["undelivered"] - lost, "lost or in flight"), (again, "received again"))
+    return ", ".join(f"{count(number, 'message')} {what}" for number, what in counts if number)
 
 
 def _fifo_declared(execution: Execution) -> bool:
@@ -277,7 +285,15 @@ def _fifo_declared(execution: Execution) -> bool:
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""
     if c.messages.origin is Origin.MATCHED or not len(c.messages.receives):
-        return Finding(0, reasons=("messages carry no ids (column message): by their order they cannot be told apart",))
+        return Finding(
+            0,
+            reasons=(
+                Statement(
+                    Why.FIELD_MISSING,
+                    "messages carry no ids (column message): by their order they cannot be told apart",
+                ),
+            ),
+        )
     receipts, index, process = c.first_receipts(), c.execution.program_order.index, c.trace.process
     if not c.execution.program_order.in_file_order:
         receipts = receipts[order_by(index[receipts.at])]
@@ -304,14 +320,21 @@ def fifo(c: Channels) -> Finding:
 
     earlier = c.execution.derive(earlier_receipts)
     return never(
-        receipts[late], describe, bool(earlier),
-        f"it may have been received before as well: {earlier}", examined=len(receipts), facts=facts,
-        remark=remark, reasons=() if len(receipts) else ("no message was received that was sent only once",),
-    )  # fmt: skip
+        receipts[late],
+        describe,
+        bool(earlier),
+        earlier and earlier.reworded(f"it may have been received before as well: {earlier}"),
+        examined=len(receipts),
+        facts=facts,
+        remark=remark,
+        reasons=()
+        if len(receipts)
+        else (Statement(Why.NOTHING_EXAMINED, "no message was received that was sent only once"),),
+    )
 
 
 def _passed_by_later_ones(c: Channels, channels: Int64, last_sent: Int64) -> int:
-    """How many messages never arrived though one did that was sent later on their channel."""
+    """How many messages never arrived although a later one on their channel did."""
     sends = c.messages.undelivered[c.peer[c.messages.undelivered] >= 0]
     channel = c.channel(c.trace.process[sends], c.peer[sends])
     at = np.minimum(np.searchsorted(channels, channel), len(channels) - 1)

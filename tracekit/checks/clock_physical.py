@@ -1,4 +1,4 @@
-"""Physical clocks against the order of events, and against declared bounds."""
+"""Checks physical clocks against the order of events and against declared bounds."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
 from tracekit.execution import Execution
 from tracekit.order.clocks import Pair, Readings
@@ -18,8 +19,8 @@ from tracekit.rules.rows import RowView
 from tracekit.rules.rule import MAX_NAMED, Finding, never, rule
 from tracekit.trace.schema import Kind
 
-FITTED = 5000
-"""For so many pairs of clocks a line is sought, at most; 100 processes have as many."""
+MAX_FITTED_PAIRS = 5000
+"""The most pairs of clocks to which a line is fitted. That covers 100 processes."""
 
 
 def _applies(execution: Execution) -> bool:
@@ -29,7 +30,7 @@ def _applies(execution: Execution) -> bool:
 
 
 def _declared(execution: Execution) -> bool:
-    """Whether messages can test a bound. They cannot test the clock of clients whose messages nobody recorded."""
+    """Whether messages can test a declared bound. They cannot for clients whose messages are not recorded."""
     trace = execution.trace
     if "skew_ns" not in trace.run.bounds and not trace.run.clocks:
         return False
@@ -38,11 +39,11 @@ def _declared(execution: Execution) -> bool:
 
 
 class Times(RowView):
-    """Physical clocks as recorded, ns.
+    """The recorded physical clocks, in ns.
 
     Attributes
     ----------
-    time, timed: shape (n,), the readings, and which events have one.
+    time, timed: shape (n,): the readings, and which events have one.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -58,7 +59,7 @@ class Times(RowView):
         return f"{super().text(row)}, at {clock_reading(int(self.time[row]))} by its clock"
 
     def latest(self) -> tuple[Int64, Int64]:
-        """By place in program order: the process's largest reading so far, and the row that has it; -1 for none."""
+        """By position in program order, the process's largest reading so far and its row; -1 if there is none."""
         rows, starts = self.execution.program_order.rows, self.execution.program_order.starts
         value = np.where(self.timed[rows], self.time[rows], np.iinfo(np.int64).min)
         at = np.full(len(rows), -1, np.int64)
@@ -76,13 +77,16 @@ class Times(RowView):
     applies=_applies, declared=_declared,
 )  # fmt: skip
 def physical(times: Times) -> Finding:
-    """Physical clocks differ by no more than declared; and what messages tell of their offsets and rates."""
-    facts, remark = _measured(times) if len(times.readings) else ({}, "")
+    """Physical clocks differ by no more than declared. This also measures their offsets and rates."""
+    facts, remark = _measure(times) if len(times.readings) else ({}, "")
     if not _declared(times.execution) or not times.trace.is_kind(Kind.RECEIVE).any():
         return Finding(0, facts=facts, remark=remark)
     compared, early, causes = _too_early(times)
     if not compared:
-        why = f"of {count(int(times.timed.sum()), 'event')} with a time, none is a receive after one of another process"
+        why = Statement(
+            Why.NOTHING_EXAMINED,
+            f"of {count(int(times.timed.sum()), 'event')} with a time, none is a receive after one of another process",
+        )
         return Finding(0, reasons=(why,))
     order = order_by(times.execution.happens_before.lamport(early), early)
 
@@ -102,8 +106,10 @@ def physical(times: Times) -> Finding:
 
 
 def _too_early(times: Times) -> tuple[int, Int64, Int64]:
-    """How many receives have a reading to be compared with; the rows of those that no skew within the bounds explains,
-    and for each the event that it contradicts most. O(receives x processes)."""
+    """Finds the receives that are stamped earlier than the declared skew allows. O(receives x processes).
+
+    Returns how many receives could be compared, the rows of the early ones, and the event that each contradicts most.
+    """
     order, program, trace = times.execution.happens_before, times.execution.program_order, times.trace
     highest, holder = times.latest()
     receives = order.receives
@@ -115,22 +121,22 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
         seen = np.flatnonzero(
             known & (order.vectors[:, p] > 0) & (process != p) & (times.skew[p, process] < UNDECLARED)
         )
-        place = program.starts[p] + order.vectors[seen, p].astype(np.int64) - 1
-        seen, place = seen[holder[place] >= 0], place[holder[place] >= 0]
+        position = program.starts[p] + order.vectors[seen, p].astype(np.int64) - 1
+        seen, position = seen[holder[position] >= 0], position[holder[position] >= 0]
         compared[seen] = True
-        # Times and bounds are within 2^62: what lies so far apart the right way round is cut off, or it runs over.
-        excess = np.maximum(highest[place] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
+        # Times and bounds are within 2^62. Clamp large negative differences, which would overflow.
+        excess = np.maximum(highest[position] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
         more = excess > worst[seen]
-        worst[seen[more]], cause[seen[more]] = excess[more], holder[place[more]]
-    found = np.flatnonzero(cause >= 0)
-    return int(compared.sum()), receives[found], cause[found]
+        worst[seen[more]], cause[seen[more]] = excess[more], holder[position[more]]
+    early = np.flatnonzero(cause >= 0)
+    return int(compared.sum()), receives[early], cause[early]
 
 
-def _measured(times: Times) -> tuple[dict[str, Any], str]:
-    """Facts for the result, and one line."""
+def _measure(times: Times) -> tuple[dict[str, Any], str]:
+    """The measurements, as facts and as a one-line remark."""
     readings, drifting = times.readings, times.readings.drifting
-    bent = [pair for pair in readings.pairs(drifting[:FITTED]) if pair.line is None]
-    straight = (pair for pair in islice(readings.pairs(), FITTED) if pair.line is not None)
+    nonlinear = [pair for pair in readings.pairs(drifting[:MAX_FITTED_PAIRS]) if pair.line is None]
+    linear = (pair for pair in islice(readings.pairs(), MAX_FITTED_PAIRS) if pair.line is not None)
     back = readings.backwards
     most = int((readings.sent[back] - readings.received[back]).max()) if len(back) else 0
     rows = times.execution.program_order.rows
@@ -141,31 +147,33 @@ def _measured(times: Times) -> tuple[dict[str, Any], str]:
         "largest of these, ns": most,
         "readings that fall within a process": int((same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()),
         "pairs of clocks": len(readings.exchanges),
-        "pairs that no linear clocks explain": len(bent),
-        "bounds": [_bounds(readings, pair) for pair in islice(chain(bent, straight), MAX_NAMED)],
+        "pairs that no linear clocks explain": len(nonlinear),
+        "bounds": [_bounds(readings, pair) for pair in islice(chain(nonlinear, linear), MAX_NAMED)],
     }
     differ = f"clocks differ by at least {duration(most)}" if most else "clocks may agree"
-    left = f" ({count(len(drifting) - FITTED, 'pair')} not examined)" if len(drifting) > FITTED else ""
-    return facts, f"{differ}, {_bent(readings, bent) or 'at constant rates'}{left}"
+    left = (
+        f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)" if len(drifting) > MAX_FITTED_PAIRS else ""
+    )
+    return facts, f"{differ}, {_describe_nonlinear(readings, nonlinear) or 'at constant rates'}{left}"
 
 
-def _bent(readings: Readings, pairs: list[Pair]) -> str:
-    """Where the first of the pairs that do not run at constant rates shows it; empty where there is none."""
+def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
+    """Describes the first pair of clocks that do not run at constant rates; empty if there is none."""
     if not pairs:
         return ""
-    told, start = _bounds(readings, pairs[0]), int(min(readings.sent.min(), readings.received.min()))
-    (first, last), (low, high) = told["not linear between"], told["not linear from, to, ns"]
+    bounds, start = _bounds(readings, pairs[0]), int(min(readings.sent.min(), readings.received.min()))
+    (first, last), (low, high) = bounds["not linear between"], bounds["not linear from, to, ns"]
     more = f"; so do {count(len(pairs) - 1, 'more pair')}" if len(pairs) > 1 else ""
     return (
-        f"and those of {told['first']} and {told['second']} jump or change their rates between {first} and {last} "
+        f"and those of {bounds['first']} and {bounds['second']} jump or change their rates between {first} and {last} "
         f"({duration(low - start)} to {duration(high - start)} into the run){more}"
     )
 
 
 def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
-    """What messages tell of one pair of clocks; offsets are second minus first."""
+    """What messages show about one pair of clocks. An offset is the second clock minus the first."""
     names = readings.trace.processes
-    out: dict[str, Any] = {
+    facts: dict[str, Any] = {
         "first": names[pair.first],
         "second": names[pair.second],
         "messages": [len(pair.forward), len(pair.backward)],
@@ -174,12 +182,12 @@ def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
     line = pair.line
     if line is not None:
         low, high = line.offset_ns
-        out["rate"] = [float(line.rate[0]), None if line.rate[1] is None else float(line.rate[1])]
-        out["offset_ns"] = [None if low is None else int(low // 1), None if high is None else -int(-high // 1)]
-        out["at_ns"] = line.at_ns
+        facts["rate"] = [float(line.rate[0]), None if line.rate[1] is None else float(line.rate[1])]
+        facts["offset_ns"] = [None if low is None else int(low // 1), None if high is None else -int(-high // 1)]
+        facts["at_ns"] = line.at_ns
     elif pair.breaks is not None:
         ends = list(pair.breaks)
         received = readings.trace.process[readings.targets[ends]] == pair.first
-        out["not linear between"] = [readings.trace.event(int(row)) for row in readings.targets[ends]]
-        out["not linear from, to, ns"] = np.where(received, readings.received[ends], readings.sent[ends]).tolist()
-    return out
+        facts["not linear between"] = [readings.trace.event(int(row)) for row in readings.targets[ends]]
+        facts["not linear from, to, ns"] = np.where(received, readings.received[ends], readings.sent[ends]).tolist()
+    return facts

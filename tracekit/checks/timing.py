@@ -1,4 +1,4 @@
-"""How long messages were under way, and what that says of the network's timing.
+"""How long messages were in flight, and what that says about the network's timing.
 
 Dwork, Lynch & Stockmeyer 1988, "Consensus in the presence of partial synchrony".
 """
@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
 from tracekit.execution import Execution
@@ -23,21 +24,24 @@ from tracekit.rules.rule import Finding, rule, together
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 
-NEVER = -(2**62)
-"""Reading of a process without any."""
-ENOUGH = 50
-"""Messages from which a run may be said to have settled."""
-MUCH = 2
-"""By how much the bound must fall for the early part of a run to count as unstable."""
+NO_READING = -(2**62)
+"""The reading of a process that has none. It is earlier than any real one."""
+MIN_MESSAGES = 50
+"""The fewest messages from which a run may be said to have stabilized."""
+STABILIZATION_FACTOR = 2
+"""The factor by which the bound must fall for the early part of a run to count as unstable."""
+SYNCHRONY, PARTIAL_SYNCHRONY = "synchrony", "partial synchrony"
+"""The timing models, as the fact ``fits`` names them."""
 
 
 @immutable
 class Arrivals(Receipts):
-    """First receipts in order of sending.
+    """First receipts, in the order sent.
 
     Attributes
     ----------
-    sent: the clock's reading at the send. delay: how much more it was at the receive, ns.
+    sent: the clock's reading at the send, in ns.
+    delay: the reading at the receive minus `sent`.
     """
 
     sent: Int64
@@ -50,7 +54,7 @@ class Delays(Channels):
     Attributes
     ----------
     clock: ``true_time_ns`` or ``time_ns``.
-    time, timed: shape (n,), its readings, and which events have one.
+    time, timed: shape (n,): its readings, and which events have one.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -68,34 +72,34 @@ class Delays(Channels):
 
     @cached_property
     def arrivals(self) -> Arrivals:
-        """Messages with a reading at both ends."""
-        found = self.first_receipts()
-        found = found[self.timed[found.at] & self.timed[found.send]]
-        found = found[order_by(self.time[found.send])]
-        sent = self.time[found.send]
-        return Arrivals(found.at, found.send, sent, self.time[found.at] - sent)
+        """The messages that have a reading at both ends."""
+        arrivals = self.first_receipts()
+        arrivals = arrivals[self.timed[arrivals.at] & self.timed[arrivals.send]]
+        arrivals = arrivals[order_by(self.time[arrivals.send])]
+        sent = self.time[arrivals.send]
+        return Arrivals(arrivals.at, arrivals.send, sent, self.time[arrivals.at] - sent)
 
     @cached_property
     def skew(self) -> Skew:
-        """By how much readings of two processes at one moment may differ."""
+        """How far simultaneous readings of two processes may differ."""
         return Skew.uniform(self.trace, 0) if self.clock == "true_time_ns" else Skew.declared(self.trace)
 
     @cached_property
     def last_seen(self) -> Int64:
         """Shape (processes,): the largest reading of each process's events."""
-        last = np.full(len(self.trace.processes), NEVER)
+        last = np.full(len(self.trace.processes), NO_READING)
         np.maximum.at(last, self.trace.process[self.timed], self.time[self.timed])
         return last
 
     def too_long(self, sent: Int64, until: Int64, sender: Codes, receiver: Codes) -> Bool:
-        """Which spans exceed the declared bound by more than skew explains; it holds from the time of stabilization on.
+        """Which intervals exceed the declared bound by more than skew explains. The bound holds from stabilization on.
 
-        Times and bounds are within 2^62: what is far below the bound is cut off, or it runs over.
+        Times and bounds are within 2^62. Values far below the bound are clamped, because they would overflow.
         """
         bounds = self.trace.run.bounds
-        start = np.maximum(sent, bounds.get("gst_ns", NEVER))
-        found: Bool = np.maximum(until - start, NEVER) - bounds["delay_ns"] > self.skew[sender, receiver]
-        return found
+        start = np.maximum(sent, bounds.get("gst_ns", NO_READING))
+        exceeds: Bool = np.maximum(until - start, NO_READING) - bounds["delay_ns"] > self.skew[sender, receiver]
+        return exceeds
 
 
 @rule(
@@ -106,31 +110,40 @@ class Delays(Channels):
 def synchrony(d: Delays) -> Finding:
     """Messages arrive within the declared bound: always, or from the declared time of stabilization on."""
     guesses, measured = hints(d), fit(d) if len(d.arrivals) else {}
-    said = [_words(measured)] if measured else []
+    phrases = [_describe_fit(measured)] if measured else []
     if guesses:
         more = f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
-        said.append(f"guess: {guesses[0]}{more}")
-    shown: dict[str, Any] = {"facts": {"hints": guesses, **measured}, "remark": "; ".join(said)}
+        phrases.append(f"guess: {guesses[0]}{more}")
+    shown: dict[str, Any] = {"facts": {"hints": guesses, **measured}, "remark": "; ".join(phrases)}
     if "delay_ns" not in d.trace.run.bounds:
         return Finding(0, **shown)
-    never = [*at_last(d)]
-    examined = len(d.arrivals) + sum(len(found.broken) + len(found.undecided) for found in never)
-    reasons = () if examined else (f"no message has {d.clock} at both ends",)
+    undelivered = [*eventually(d)]
+    examined = len(d.arrivals) + sum(len(finding.broken) + len(finding.undecided) for finding in undelivered)
+    reasons = () if examined else (Statement(Why.FIELD_MISSING, f"no message has {d.clock} at both ends"),)
     return together(
-        d, "message", *in_time(d), *never, examined=examined, reasons=reasons, method=f"delays by {d.clock}", **shown
+        d,
+        "message",
+        *in_time(d),
+        *undelivered,
+        examined=examined,
+        reasons=reasons,
+        method=f"delays by {d.clock}",
+        **shown,
     )
 
 
 def in_time(d: Delays) -> Iterator[Finding]:
     """A message that arrives does so by max(sent, stabilization) plus the bound."""
-    found, sender, receiver = d.arrivals, d.trace.process[d.arrivals.send], d.trace.process[d.arrivals.at]
-    bounds, total = d.trace.run.bounds, len(found)
-    unjudged = found.at[d.skew[sender, receiver] == UNDECLARED]
-    why = "nobody declared how far the clocks of its sender and its receiver differ (bounds.skew_ns)"
-    yield Finding(total - len(unjudged), undecided=unjudged, why=why)
-    late = found.at[d.too_long(found.sent, found.sent + found.delay, sender, receiver)]
+    arrivals, sender, receiver = d.arrivals, d.trace.process[d.arrivals.send], d.trace.process[d.arrivals.at]
+    bounds, total = d.trace.run.bounds, len(arrivals)
+    unjudged = arrivals.at[d.skew[sender, receiver] == UNDECLARED]
+    undeclared = Statement(
+        Why.UNDECLARED, "nobody declared how far the clocks of its sender and its receiver differ (bounds.skew_ns)"
+    )
+    yield Finding(total - len(unjudged), undecided=unjudged, why=undeclared)
+    late = arrivals.at[d.too_long(arrivals.sent, arrivals.sent + arrivals.delay, sender, receiver)]
     earlier = d.execution.derive(earlier_receipts)
-    why = f"it was late, unless it had been received before as well: {earlier}"
+    why = earlier and earlier.reworded(f"it was late, unless it had been received before as well: {earlier}")
     stable = bounds.get("gst_ns")
     since = "." if stable is None else f", from {duration(stable)} on."
     yield d.forbid(
@@ -141,61 +154,65 @@ def in_time(d: Delays) -> Iterator[Finding]:
     )  # fmt: skip
 
 
-def at_last(d: Delays) -> Iterator[Finding]:
-    """A reliable channel delivers to a live process, so by the deadline as well."""
+def eventually(d: Delays) -> Iterator[Finding]:
+    """A reliable channel delivers to a live process, and so it must deliver by the deadline."""
     trace, sends = d.trace, d.messages.undelivered
     if not trace.run.channels.get("reliable"):
         return
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
     sends = sends[~isin(d.peer[sends], trace.process[trace.is_kind(Kind.CRASH)])]
     to = d.peer[sends]
-    # Up to the deadline plus skew the message may have been under way.
+    # Until the deadline plus the skew, the message may still have been in flight.
     sends = sends[d.too_long(d.time[sends], d.last_seen[to], trace.process[sends], to)]
     explained, why = d.missing(Kind.RECEIVE, sends)
     yield d.forbid(
-        "message-not-in-time", sends,
+        "message-not-in-time",
+        sends,
         "The message sent at {receive} did not arrive within the declared {declared}. Its channel is declared "
-        "reliable, and its receiver was up.", explained, f"it was not received by its deadline, but {why}",
-        of=len(d.messages.sends), declared_ns=lambda row, send: trace.run.bounds["delay_ns"],
-    )  # fmt: skip
+        "reliable, and its receiver was up.",
+        explained,
+        why and why.reworded(f"it was not received by its deadline, but {why}"),
+        of=len(d.messages.sends),
+        declared_ns=lambda row, send: trace.run.bounds["delay_ns"],
+    )
 
 
 def fit(d: Delays) -> dict[str, Any]:
-    """The largest delay; the largest of the second half, and from when on no delay is larger."""
+    """Measures the largest delay, the largest in the second half of the run, and since when none was larger."""
     sent, delay = d.arrivals.sent, d.arrivals.delay
     largest, later = int(delay.max()), int(delay[len(delay) // 2 :].max())
     over = np.flatnonzero(delay > later)
-    partial = len(delay) >= ENOUGH and len(over) > 0 and later * MUCH <= largest
+    partial = len(delay) >= MIN_MESSAGES and len(over) > 0 and later * STABILIZATION_FACTOR <= largest
     return {
         "messages": len(delay),
         "clock": d.clock,
         "median delay, ns": int(np.median(delay)),
         "largest delay, ns": largest,
         "negative delays": int((delay < 0).sum()),
-        "fits": "partial synchrony" if partial else "synchrony",
+        "fits": PARTIAL_SYNCHRONY if partial else SYNCHRONY,
         "bound, ns": later if partial else largest,
         "from, ns": int(sent[over[-1] + 1]) if partial else int(sent[0]),
         "first sent, ns": int(sent[0]),
     }
 
 
-def _words(fit: Mapping[str, Any]) -> str:
+def _describe_fit(fit: Mapping[str, Any]) -> str:
     if fit["bound, ns"] < 0:
         return "by their clocks, every message arrived before it was sent"
     settled = duration(fit["from, ns"] - fit["first sent, ns"])
-    since = f" from {settled} into the run on" if fit["fits"] == "partial synchrony" else ""
+    since = f" from {settled} into the run on" if fit["fits"] == PARTIAL_SYNCHRONY else ""
     whose = " by the processes' own clocks" if fit["clock"] == "time_ns" else ""
     return f"every delay at most {duration(fit['bound, ns'])}{since}{whose}"
 
 
 def hints(d: Delays) -> list[str]:
-    """What may have been a crash, an omission or an equivocation; guesses, each worded as one."""
+    """Guesses at crashes, omissions and equivocations, each worded as a guess."""
     sends = d.messages.undelivered
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
     to, processes = d.peer[sends], d.trace.processes
     after = d.time[sends] > d.last_seen[to]
     unheard, ignored = (np.bincount(to[which], minlength=len(processes)) for which in (after, ~after))
-    unheard[d.last_seen == NEVER] = 0
+    unheard[d.last_seen == NO_READING] = 0
     unheard[d.trace.process[d.trace.is_kind(Kind.CRASH)]] = 0
     return [
         *_equivocations(d),
@@ -207,30 +224,30 @@ def hints(d: Delays) -> list[str]:
 
 
 def _equivocations(d: Delays) -> Iterator[str]:
-    """Events that repeat an id of their process with other message contents, or a place with others."""
+    """Describes events that reuse a message id or a sequence number of their process with different contents."""
     trace, messages, program = d.trace, d.messages, d.execution.program_order
     times = np.bincount(messages.identity[messages.sends], minlength=1)
     sends = messages.sends[times[messages.identity[messages.sends]] > 1]
     sends = sends[order_by(trace.process[sends], messages.identity[sends], sends)]
-    places = program.rows[: 0 if program.counted else None]
-    said = [column for name, column in trace.columns.items() if is_content(name)]
+    rows = program.rows[: 0 if program.counted else None]
+    message_columns = [column for name, column in trace.columns.items() if is_content(name)]
     named = {"name", "f", "key", "value", "message", "peer"}
-    done = [column for name, column in trace.columns.items() if "." in name or name in named]
+    event_columns = [column for name, column in trace.columns.items() if "." in name or name in named]
     for what, events, number, contents in (
-        ("message id", sends, messages.identity, said),
-        ("place", places, trace.seq, [Column(trace.kind), *done]),
+        ("message id", sends, messages.identity, message_columns),
+        ("place", rows, trace.seq, [Column(trace.kind), *event_columns]),
     ):
         before, after = events[:-1], events[1:]
         same = (trace.process[after] == trace.process[before]) & (number[after] == number[before])
-        found = _differing(contents, before[same], after[same])
-        if len(found):
-            repeat = "events use" if len(found) > 1 else "event uses"
-            first = d.event(found[0])
-            yield f"equivocation: {len(found):,} {repeat} a {what} again with other contents (first: {first})"
+        repeats = _differing(contents, before[same], after[same])
+        if len(repeats):
+            repeat = "events use" if len(repeats) > 1 else "event uses"
+            first = d.event(repeats[0])
+            yield f"equivocation: {len(repeats):,} {repeat} a {what} again with other contents (first: {first})"
 
 
 def _differing(contents: Sequence[AnyColumn], before: Int64, after: Int64) -> Int64:
-    """The rows that differ in some column from their counterparts before."""
+    """The rows of `after` that differ in some column from their counterparts in `before`."""
     differ = np.zeros(len(after), np.bool_)
     for column in contents:
         differ |= (column.present[after] != column.present[before]) | column.differs(after, before)

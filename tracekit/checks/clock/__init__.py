@@ -1,1 +1,1 @@
-"""Recorded logical clocks against program order and messages: ``clock.lamport`` and ``clock.vector``."""
+"""Checks recorded Lamport, vector and hybrid clocks against program order and messages."""

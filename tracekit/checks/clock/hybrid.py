@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, clear
+from tracekit.base.statements import Statement, Why
+from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, is_convention
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
     AHEAD,
@@ -23,7 +24,7 @@ from tracekit.checks.clock.logical import (
     LogicalClocks,
     among,
     errors_of,
-    explained_by_falls,
+    link_to_falls,
 )
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.vector import VectorClocks
@@ -36,16 +37,16 @@ COLUMNS = ("hlc.physical_ns", "hlc.logical")
 
 
 class HybridClocks(LogicalClocks):
-    """Recorded hybrid timestamps: pairs (l, c), each with the largest one that it must be later than.
+    """Recorded hybrid timestamps (l, c), each with the largest timestamp that it must exceed.
 
     Attributes
     ----------
     physical, logical: shape (n,): l and c.
-    cause: shape (n,): the row with the largest timestamp that must be smaller; -1 where there is none.
-    bound: shape (n,): events of which everything recorded is known that they can have their timestamp from: a timestamp
-        before, no event missing and no restart since then, and of a receive its send.
-    reading, readable: shape (n,): the process's own physical clock, and where it was recorded.
-    by_reading: shape (n,): events whose l is judged by it.
+    cause: shape (n,): the row with the largest timestamp that must be smaller; -1 if there is none.
+    bound: shape (n,): events whose possible sources are all recorded. There is a previous timestamp, with no gap or
+        restart since, and a receive has its send.
+    reading, readable: shape (n,): the process's own physical clock, and where it is recorded.
+    by_reading: shape (n,): events whose l is judged against that clock.
     halves: how many events have only l or only c.
     """
 
@@ -66,45 +67,44 @@ class HybridClocks(LogicalClocks):
         self.equal &= (self.physical == self.physical[self.cause]) & (self.logical == self.logical[self.cause])
         time, none = self.trace.get("time_ns"), np.zeros(len(self.trace), np.int64)
         self.reading = none if time is None else time.values
-        self.readable = none > 0 if time is None else time.present & timed.present & safe(time.values)
+        self.readable = none > 0 if time is None else time.present & timed.present & in_safe_range(time.values)
         self.convention = Convention.of(self._ticks(), self.whole)
-        self.by_reading, said = follows_readings(
+        self.by_reading, remarks = follows_readings(
             self.trace.process, self.physical, self.physical[self.cause], self.bound, self.reading, self.readable
         )
         self.counts, counted = self._counts()
-        self._said = (*counted, *said)
+        self._remarks = (*counted, *remarks)
 
     @property
-    def words(self) -> tuple[str, ...]:
-        """What was inferred of the recorder."""
-        return (*super().words, *self._said)
+    def inferences(self) -> tuple[str, ...]:
+        """What was inferred about how l and c are computed."""
+        return self._remarks
 
-    def _compared(self, by_reading: Bool | None = None) -> NDArray[np.int8]:
-        """Shape (n,): `HybridError` by the paper's algorithm; by_reading: where l is judged by the own reading."""
+    def _compare(self, by_reading: Bool | None = None) -> NDArray[np.int8]:
+        """Shape (n,): each event's `HybridError` under the paper's algorithm; see the attribute `by_reading`."""
         judged = np.zeros(len(self.trace), np.bool_) if by_reading is None else by_reading
         return hybrid_errors(self.cause, self.physical, self.logical, self.timed.present, self.reading, judged)
 
     def _ticks(self) -> Int64:
-        """How many events kept, and how many advanced, the timestamp before: shape (3, 2), by class.
+        """Shape (3, 2): how many events of each class kept, and how many advanced, the previous timestamp.
 
-        Other clocks' news, of which no send is known, may have advanced the clock of an event that does not tick; so
-        may events in a gap. One that kept it tells, whatever lies before it.
+        An advance counts only if no unknown send and no gap could have caused it. A kept timestamp always counts.
         """
-        later = self.bound & ~self.equal & (self._compared() != HybridError.NOT_LATER)
+        later = self.bound & ~self.equal & (self._compare() != HybridError.NOT_LATER)
         of = CLASS_OF[self.trace.kind]
         return np.stack([np.bincount(of[which], minlength=len(CLASSES)) for which in (self.equal, later)], axis=1)
 
     def _counts(self) -> tuple[bool, list[str]]:
-        """Whether c is counted as in the paper, and what is said of it where it is not."""
-        errors, judged = self._compared(self.by_reading), self.bound & ~self.equal
+        """Whether c is counted as in the paper, and a remark if it is not."""
+        errors, judged = self._compare(self.by_reading), self.bound & ~self.equal
         follow, broke = (int((judged & (errors == e)).sum()) for e in (HybridError.NONE, HybridError.WRONG_COUNT))
-        if broke == 0 or clear(follow, broke):
+        if broke == 0 or is_convention(follow, broke):
             return True, []
         return False, [f"c is not judged: {broke:,} of {follow + broke:,} events count otherwise than in the paper"]
 
     def judge(self) -> Errors:
-        """O(n): each event against its largest cause."""
-        error, timed, must = self._compared(self.by_reading), self.timed, self.convention.must[self.trace.kind]
+        """Compares each event with its largest cause. O(n)."""
+        error, timed, must = self._compare(self.by_reading), self.timed, self.convention.must[self.trace.kind]
         code = np.zeros(len(self.trace), np.int64)
         code[(error == HybridError.WRONG_COUNT) & ((self.bound & self.counts) | (self.logical < 0))] = WRONG_COUNT
         code[(error == HybridError.AHEAD) & self.bound] = AHEAD
@@ -116,13 +116,13 @@ class HybridClocks(LogicalClocks):
         code[late & ~own] = NOT_AFTER_SEND
         bad = np.flatnonzero(code)
         errors, high = errors_of(bad, code[bad]), isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
-        # An event that was not recorded may have raised c or brought l; a receive that does not tick, without a trace.
+        # An unrecorded event may have raised c or brought l. A receive that does not tick would leave no trace.
         unseen = ~self.convention.must[Kind.RECEIVE] & ~self.declared_whole(bad)
         errors.doubtful[high & (unseen | (self.missing_between(timed.before[bad], bad) > 0))] = True
-        return self._explained(explained_by_falls(errors, timed.before[bad], self.cause[bad]))
+        return self._link_causes(link_to_falls(errors, timed.before[bad], self.cause[bad]))
 
-    def _explained(self, errors: Errors) -> Errors:
-        """A timestamp that is too small only beside one that is too large, or the other way round, follows from it."""
+    def _link_causes(self, errors: Errors) -> Errors:
+        """Links each error that only appears next to an opposite one (too small against too large) to that one."""
         rows, cause = errors.at, errors.cause.copy()
         low = ~isin(errors.code, (WRONG_COUNT, AHEAD)) | ((errors.code == WRONG_COUNT) & (self.logical[rows] < 0))
         for reference, concerned in (
@@ -138,12 +138,12 @@ class HybridClocks(LogicalClocks):
         return f"{super().text(row)}, hlc {self.stamp(row)}"
 
     def stamp(self, row: int) -> str:
-        """``(l, c)``."""
+        """Formats a timestamp as ``(l, c)``."""
         return f"({self.physical[row]}, {self.logical[row]})"
 
     def account(self, row: int, code: int, component: int) -> Account:
-        """One error in words."""
-        # Python's integers: a recorded number may be the largest there is.
+        """Describes one error."""
+        # Use Python integers, because a recorded value may be the largest int64.
         cause, reading, stamp = int(self.cause[row]), int(self.reading[row]), self.stamp(row)
         before, count = (0, 0) if cause < 0 else (int(self.physical[cause]), int(self.logical[cause]))
         if code not in (WRONG_COUNT, BEHIND, AHEAD):
@@ -169,14 +169,16 @@ class HybridClocks(LogicalClocks):
     applies=lambda execution: any(name in execution.trace for name in COLUMNS),
 )  # fmt: skip
 def hybrid(clocks: HybridClocks) -> Finding:
-    """Recorded hybrid logical clocks grow along each process and across each message, and hold what they promise."""
-    halves = (f"{clocks.halves:,} events have one half of a timestamp ({' or '.join(COLUMNS)})",) * bool(clocks.halves)
+    """Recorded hybrid logical clocks grow along each process and across each message, and track physical time."""
+    halves = (
+        Statement(Why.FIELD_MISSING, f"{clocks.halves:,} events have one half of a timestamp ({' or '.join(COLUMNS)})"),
+    ) * bool(clocks.halves)
     return clocks.finding(facts=_leads(clocks), reasons=halves)
 
 
 def _leads(clocks: HybridClocks) -> dict[str, int]:
-    """Measurements: how far l lies from the process's own readings."""
-    lead = (clocks.physical - clocks.reading)[clocks.readable & safe(clocks.physical)]
+    """Measures how far l lies from the process's own readings."""
+    lead = (clocks.physical - clocks.reading)[clocks.readable & in_safe_range(clocks.physical)]
     if not len(lead):
         return {}
     return {
@@ -186,13 +188,13 @@ def _leads(clocks: HybridClocks) -> dict[str, int]:
 
 
 UNITS: Mapping[int, str] = {1: "ns", 10**3: "us", 10**6: "ms", 10**9: "s"}
-"""What l may be kept in, in ns; the one that fits best is taken, of equals the coarsest, which demands least."""
+"""The units, in ns, in which l may be kept. The best fit wins, and a tie goes to the coarsest, which demands least."""
 COARSE = 10
-"""Clocks whose readings are all multiples of so many ns are too coarse to tell two readings apart."""
+"""A clock whose readings are all multiples of this many ns is too coarse to tell two readings apart."""
 
 
-def safe(readings: Int64) -> Bool:
-    """Which readings are so far from the ends of 64 bits that they can be rounded and subtracted."""
+def in_safe_range(readings: Int64) -> Bool:
+    """Which readings are far enough from the limits of 64 bits to be rounded and subtracted."""
     inside: Bool = (readings > -(1 << 62)) & (readings < 1 << 62)
     return inside
 
@@ -200,16 +202,17 @@ def safe(readings: Int64) -> Bool:
 def follows_readings(
     process: NDArray[np.int32], physical: Int64, before: Int64, bound: Bool, reading: Int64, readable: Bool
 ) -> tuple[Bool, list[str]]:
-    """Shape (n,): events whose l must be their recorded reading, or what they heard of; and what is stated of it.
+    """The events whose l must be their recorded reading or one that they heard of, and remarks for the output.
 
-    A second reading, taken a moment after the one that the clock used, differs from it almost always on a clock that
-    shows nanoseconds, and almost never on one that shows milliseconds, or where l is cut to them. So one that differs
-    is an error of l only on the former, at a process whose other readings are the very ones.
+    The recorder may read the clock again just after computing l. That second reading almost always differs on a
+    nanosecond clock, and almost never on a millisecond clock or if l is truncated to milliseconds. A difference is
+    therefore an error in l only on a nanosecond clock, at a process whose other readings match exactly.
 
     Parameters
     ----------
-    physical, before: l, and that of the largest timestamp before it. bound: where that is all that it can come from.
-    reading, readable: the recorded readings, and where there is a usable one.
+    physical, before: l, and the l of the largest earlier timestamp.
+    bound: where l can have no other source.
+    reading, readable: the recorded readings, and where they are usable.
     """
     if not readable.any():
         return readable, []
@@ -217,27 +220,27 @@ def follows_readings(
     new = judged & (physical > before)
 
     def tally(unit: int) -> tuple[Int64, Int64]:
-        """Shape (processes,): events whose l follows the readings in whole units, and those that break them."""
+        """Shape (processes,): how many events have an l that follows the reading in this unit, and how many do not."""
         whole = reading // unit * unit
         follow = new & (physical == whole)
         broke = (new & ~follow) | (judged & ~new & (physical < whole))
         return np.bincount(process[follow], minlength=count), np.bincount(process[broke], minlength=count)
 
-    # Readings that happen to be whole milliseconds fit finer units as well: of equals the coarsest demands least.
+    # Readings in whole milliseconds fit finer units too. A tie goes to the coarsest, which demands least.
     best, follow, broke = 0, np.zeros(count, np.int64), np.full(count, len(new) + 1)
     for unit in UNITS:
         follows, breaks = tally(unit)
-        if clear(follows, breaks).any() and breaks.sum() <= broke.sum():
+        if is_convention(follows, breaks).any() and breaks.sum() <= broke.sum():
             best, follow, broke = unit, follows, breaks
     if not best:
         return np.zeros_like(readable), ["l is not judged by time_ns, which is not the reading that it was taken from"]
     fine = np.bincount(process[readable & (reading % COARSE != 0)], minlength=count) > 0
-    exact = clear(follow, broke) & fine & (best == 1)
-    said = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
+    exact = is_convention(follow, broke) & fine & (best == 1)
+    remarks = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
     excused = int(broke[~exact].sum())
     if excused:
-        said.append(
+        remarks.append(
             f"at {excused:,} events l is not time_ns, and is not judged by it: that reading may have been taken at "
             "another moment than the one that the clock used"
         )
-    return readable & exact[process], said
+    return readable & exact[process], remarks

@@ -10,15 +10,15 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import count
 from tracekit.checks.channel import Channels
-from tracekit.checks.clock.convention import ENOUGH, Convention
+from tracekit.checks.clock.convention import MIN_EVIDENCE, Convention
 from tracekit.checks.clock.logical import (
     NOT_AFTER_SEND,
     Account,
     CountingClocks,
     Errors,
     errors_of,
-    explained_by_falls,
-    systematic,
+    link_to_falls,
+    merge_systematic,
 )
 from tracekit.checks.clock.timed import Timed
 from tracekit.execution import Execution
@@ -45,25 +45,25 @@ class LamportClocks(CountingClocks):
         self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole)
 
     def judge(self) -> Errors:
-        """O(n): each event against the one before it at its process, and against its send."""
+        """Compares each event with the previous one at its process, and with its send. O(n)."""
         timed, send_of = self.timed, self.messages.send_of
-        found = np.zeros(len(self.trace), np.int64)
+        codes = np.zeros(len(self.trace), np.int64)
         kernels("clocks", work=len(self.trace)).lamport_errors(
             self.trace.kind, self.convention.must, self.clock, timed.present, timed.before, timed.restarted, send_of,
-            found,
+            codes,
         )  # fmt: skip
-        bad = np.flatnonzero(found)
-        errors = explained_by_falls(errors_of(bad, found[bad]), timed.before[bad], send_of[bad])
+        bad = np.flatnonzero(codes)
+        errors = link_to_falls(errors_of(bad, codes[bad]), timed.before[bad], send_of[bad])
         late, process = errors.code == NOT_AFTER_SEND, self.trace.process
         short = self.clock[send_of[bad]] - self.clock[bad]
-        return systematic(errors, (late, process[bad], short), (late, process[send_of[bad]], short))
+        return merge_systematic(errors, (late, process[bad], short), (late, process[send_of[bad]], short))
 
     def text(self, row: int) -> str:
         """What an event did, with its timestamp."""
         return f"{super().text(row)}, lamport {self.clock[row]}"
 
     def account(self, row: int, code: int, component: int) -> Account:
-        """One error in words."""
+        """Describes one error."""
         merges = code == NOT_AFTER_SEND
         cause = int(self.messages.send_of[row] if merges else self.timed.before[row])
         smallest = int(self.clock[cause]) + int(merges or bool(self.convention.may[self.trace.kind[row]]))
@@ -80,66 +80,67 @@ def lamport(clocks: LamportClocks) -> Finding:
 
 
 def unmatched(clocks: LamportClocks) -> Finding:
-    """Receives that neither ids, vectors nor declared channels join with sends: whichever it was, its send was stamped
-    earlier. O(n log n)."""
+    """Judges receives that no id, vector or declared channel matches with a send. O(n log n).
+
+    Whichever send it was, at least one candidate must have an earlier timestamp.
+    """
     execution, trace, messages = clocks.execution, clocks.trace, clocks.messages
     joined = messages.identified or bool((messages.send_of >= 0).any())
     stamped = (trace.kind == Kind.RECEIVE) & clocks.timed.present
     if joined or execution.happens_before.recovered is not None or not stamped.any():
         return Finding(0)
-    found = Candidates.of(trace, clocks.clock, clocks.timed.present)
-    counts, narrowed = _narrowed(clocks, found)
-    none = (found.addressed > 0) & (found.earlier == 0)
+    candidates = Candidates.of(trace, clocks.clock, clocks.timed.present)
+    counts, narrowed = _narrow(clocks, candidates)
+    none = (candidates.addressed > 0) & (candidates.earlier == 0)
     one, several = int((counts == 1).sum()), int((counts > 1).sum())
     facts = {
         "receives": len(counts),
-        "that no recorded send fits by its ends": int((found.addressed == 0).sum()),
+        "that no recorded send fits by its ends": int((candidates.addressed == 0).sum()),
         "with no possible send by their timestamps": int(none.sum()),
         "with one possible send": one,
         "with several possible sends": several,
         "narrowed by the exact amounts of the clocks": int(narrowed.sum()),
     }
-    rows = found.receives[none]
+    rows = candidates.receives[none]
     rows = rows[~isin(rows, clocks.errors.at)]
     explained, why = execution.derive(Channels).missing(Kind.SEND, rows)
     return never(
         Facts(rows), lambda i: _violation(clocks, int(rows[i])), explained,
-        f"it is stamped no later than each send that fits, but {why}", examined=len(counts),
+        why and why.reworded(f"it is stamped no later than each send that fits, but {why}"), examined=len(counts),
         facts={name: number for name, number in facts.items() if number},
         remark=f"{count(len(counts), 'receive')} without ids: {one:,} can belong to one send, {several:,} to several",
     )  # fmt: skip
 
 
 def _violation(clocks: LamportClocks, row: int) -> Violation:
-    clock, fitting = clocks.clock, _fitting(clocks, row)
+    clock, fitting = clocks.clock, _fitting_sends(clocks, row)
     first = int(fitting[np.argmin(clock[fitting])])
     which = f"each of the {len(fitting):,} sends that may be its own" if len(fitting) > 1 else "the only send that fits"
-    told = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
+    account = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
     sentence = (
         f"{clocks.event(row)} has Lamport time {clock[row]}. It must be greater than that of its send, but {which} has "
         f"at least {clock[first]} ({clocks.event(first)})."
     )
-    return clocks.reported(NOT_AFTER_SEND, replace(told, sentence=sentence), row, 0)
+    return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
 
 
-def _narrowed(clocks: LamportClocks, found: Candidates) -> tuple[Int64, Bool]:
-    """How many sends each receive can belong to, and for which of them the clocks' exact amounts said so.
+def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]:
+    """How many sends each receive can belong to, and for which receives the exact clock values narrowed that.
 
-    Where clocks count by one, a receive that is further ahead than one step of its own process has its timestamp from
-    its send, which is stamped by one less. That is used only where nothing in the recording speaks against it: no other
-    event takes a larger step, and every receive that jumps finds such a send.
+    If clocks count by one, a receive that jumps further took its timestamp from a send stamped exactly one less. That
+    is used only if nothing contradicts it: no other event jumps, and every receive that jumps has such a send.
     """
     known, step = clocks.timed.next, clocks.clock - clocks.clock[clocks.timed.before]
     others = known & (clocks.trace.kind != Kind.RECEIVE)
-    jumps = (known & (step > 1))[found.receives]
-    by_one = int(others.sum()) >= ENOUGH and bool((step[others] <= 1).all())
-    if not by_one or (found.exact[jumps & (found.addressed > 0)] == 0).any():
+    jumps = (known & (step > 1))[candidates.receives]
+    by_one = int(others.sum()) >= MIN_EVIDENCE and bool((step[others] <= 1).all())
+    if not by_one or (candidates.exact[jumps & (candidates.addressed > 0)] == 0).any():
         jumps[:] = False
-    return np.where(jumps, found.exact, found.earlier), jumps & (found.exact < found.earlier)
+    return np.where(jumps, candidates.exact, candidates.earlier), jumps & (candidates.exact < candidates.earlier)
 
 
-def _fitting(clocks: LamportClocks, row: int) -> Int64:
-    """Rows of the sends whose ends, as far as recorded, are those of a receive. O(n)."""
+def _fitting_sends(clocks: LamportClocks, row: int) -> Int64:
+    """The rows of the sends whose recorded sender and receiver fit a receive. O(n)."""
     trace, peer = clocks.trace, clocks.peer
     fits: Bool = (trace.kind == Kind.SEND) & ((peer == NOBODY) | (peer == trace.process[row]))
     if peer[row] != NOBODY:

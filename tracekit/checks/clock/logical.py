@@ -1,5 +1,4 @@
-"""What Lamport, vector and hybrid clocks have in common: events judged by what they must be later than, and one cause
-told from what follows from it."""
+"""What Lamport, vector and hybrid clocks share: judging timestamps, and separating root causes from consequences."""
 
 from __future__ import annotations
 
@@ -13,7 +12,8 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, difference, order_by
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.checks.clock.convention import CLASSES, ENOUGH, PLAIN, SEND, Convention
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.timed import Timed
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
@@ -40,22 +40,22 @@ ANOMALIES = {
     BEHIND: ("behind-own-clock", "l is at least the process's own physical reading"),
     AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it heard of"),
 }
-"""By code its name, and the rule."""
+"""By error code, the name of the anomaly and the rule that it breaks."""
 DECLARE = "; if all were, declare it (`coverage` in tracekit.run)"
-FAR = 1 << 40
-"""More events than are ever missing between two others."""
+UNLIMITED = 1 << 40
+"""Stands for an unlimited number of missing events."""
 
 
 @immutable
 class Errors(Facts):
-    """Wrong timestamps, and wrong places (seq); the same event has at most one of each.
+    """Wrong timestamps and wrong sequence numbers. An event has at most one of each.
 
     Attributes
     ----------
-    code: which it is, of `ANOMALIES`.
-    component: the vector's component that shows it; 0 where there is none.
-    cause: the error that may explain it, as its number among these; -1 where there is none.
-    doubtful: whether it is none if events were not recorded.
+    code: a key of `ANOMALIES`.
+    component: the vector component that shows the error; 0 if there is none.
+    cause: the row, among these errors, of one that may explain it; -1 if there is none.
+    doubtful: whether unrecorded events could explain it.
     """
 
     code: Int64
@@ -65,24 +65,24 @@ class Errors(Facts):
 
     @cached_property
     def root(self) -> Bool:
-        """Which are causes, and no consequences."""
+        """Which errors are root causes."""
         role = np.zeros(len(self), np.int8)
         loops = kernels("clocks", work=len(self))
         loops.separate(self.cause, role)
-        found: Bool = role == loops.ROOT
-        return found
+        is_root: Bool = role == loops.ROOT
+        return is_root
 
     @cached_property
     def consequences(self) -> Int64:
-        """How many others follow from each."""
+        """How many other errors follow from each."""
         return np.bincount(self.cause[~self.root], minlength=len(self))
 
     def caused_by(self, cause: Int64) -> Errors:
-        """The same with other causes."""
+        """The same errors with different causes."""
         return replace(self, cause=cause)
 
     def certain(self) -> Errors:
-        """Without those that are doubtful, unless what follows from them is not."""
+        """Drops the doubtful errors, unless they have a consequence that is certain."""
         numbers = np.arange(len(self))
         cause = np.where(self.root, numbers, self.cause)
         kept = (np.bincount(cause[~self.doubtful], minlength=len(self)) > 0)[cause]
@@ -91,42 +91,43 @@ class Errors(Facts):
 
     @property
     def facts(self) -> dict[str, int]:
-        """How many of each anomaly, all of them counted; and how many are consequences of others."""
+        """How many errors there are of each anomaly, and how many of them are consequences."""
         facts = {name: n for code, (name, _) in ANOMALIES.items() if (n := int((self.code == code).sum()))}
         following = int((~self.root).sum())
         return {**facts, **({"of these, consequences of others": following} if following else {})}
 
     def causes(self, execution: Execution) -> Int64:
-        """Numbers of the causes: first those that explain many errors, then so that none depends on a later one. By
-        file order where there are many."""
+        """The rows of the root causes, in the order in which to report them.
+
+        Those that explain many errors come first, and the rest follow in causal order. Very many stay in file order.
+        """
         numbers = np.flatnonzero(self.root)
         if len(numbers) > 10_000:
             return numbers
         rows, count = self.at[numbers], self.consequences[numbers]
-        many, clock = np.where(count >= ENOUGH, -count, 0), execution.happens_before.lamport(rows)
+        many, clock = np.where(count >= MIN_EVIDENCE, -count, 0), execution.happens_before.lamport(rows)
         return numbers[order_by(many, clock, execution.program_order.index[rows])]
 
 
 def errors_of(rows: Int64, code: Int64, component: Int64 | None = None) -> Errors:
-    """Errors that nothing explains yet."""
+    """Builds errors that have no cause yet."""
     component = np.zeros(len(rows), np.int64) if component is None else component
     return Errors(rows, code, component, np.full(len(rows), -1), np.zeros(len(rows), np.bool_))
 
 
 def among(rows: Int64, wanted: Int64) -> Int64:
-    """Where rows stand in an ascending array of rows; -1 where they do not."""
+    """The index of each of `wanted` in the ascending array `rows`; -1 if it is not there."""
     if not len(rows):
         return np.full(len(wanted), -1)
     at = np.minimum(np.searchsorted(rows, wanted), len(rows) - 1)
     return np.where(rows[at] == wanted, at, -1)
 
 
-def systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[Any]]) -> Errors:
-    """Where at least `ENOUGH` errors that nothing explains are of one mistake, the first of them explains the others,
-    and what these explain.
+def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[Any]]) -> Errors:
+    """Merges unexplained errors that stem from one mistake, if there are at least `MIN_EVIDENCE` of them.
 
-    ways: in which errors may be of one mistake: those concerned, and two columns in which they agree. Of several the
-    one with the most errors counts.
+    The first becomes the cause of the others and of their consequences. Each of `ways` describes one possible mistake:
+    a mask of the errors concerned, and two columns in which they agree. The way with the most errors wins.
     """
     free, best, most = errors.cause < 0, np.full(len(errors), -1), np.zeros(len(errors), np.int64)
     for number, (concerned, *columns) in enumerate(ways):
@@ -136,19 +137,20 @@ def systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[Any]]) -
         key, count = key.reshape(-1), count[key.reshape(-1)]
         larger = count > most[some]
         best[some[larger]], most[some[larger]] = (key * len(ways) + number)[larger], count[larger]
-    some = np.flatnonzero(most >= ENOUGH)
+    some = np.flatnonzero(most >= MIN_EVIDENCE)
     _, first, which, count = np.unique(best[some], return_index=True, return_inverse=True, return_counts=True)
     leader = np.arange(len(errors))
-    leader[some] = np.where(count[which] >= ENOUGH, some[first[which]], some)
+    leader[some] = np.where(count[which] >= MIN_EVIDENCE, some[first[which]], some)
     cause = np.where(free, leader, leader[errors.cause])
     return errors.caused_by(np.where(cause == np.arange(len(errors)), -1, cause))
 
 
-def explained_by_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
-    """A receive not later than its send follows from the fall of the sender's next timestamp, where it falls: the send
-    was stamped too high, or the sender's clock lost what it had told.
+def link_to_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
+    """Blames a receive that is not later than its send on the sender, if the sender's next timestamp falls.
 
-    before, sends: rows of the timestamp before each error's and of its send's.
+    Either the send was stamped too high, or the sender's clock was lost afterwards.
+
+    before, sends: for each error, the row of the previous timestamp and of its send.
     """
     falls = np.flatnonzero((errors.code == WENT_BACK) | (errors.code == RESTARTED))
     falls = falls[np.argsort(before[falls])]
@@ -161,12 +163,12 @@ def explained_by_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
 
 @immutable_value
 class Account:
-    """What is wrong with an event's timestamp.
+    """Describes what is wrong with an event's timestamp.
 
     Attributes
     ----------
-    events: rows of those that show it, beside the event itself.
-    facts: what was recorded and expected.
+    events: the rows of the other events that show it.
+    facts: what was recorded and what was expected.
     """
 
     sentence: str
@@ -175,21 +177,21 @@ class Account:
 
 
 class LogicalClocks(RowView):
-    """Recorded timestamps of one sort, read by their recorder's convention. A subclass judges them."""
+    """Recorded timestamps of one sort, read under their recorder's convention. A subclass judges them."""
 
     timed: Timed
     convention: Convention
     witnesses: tuple[type[CountingClocks], ...] = ()
-    """Other clocks, which would have counted events that were not recorded."""
+    """Other clocks that would have counted unrecorded events."""
     begun_before: Int64 = np.empty(0, np.int64)
-    """Rows of first events whose clock shows that they are not the first."""
+    """The rows of first events whose clocks show that earlier events exist."""
 
     def judge(self) -> Errors:
-        """Every wrong timestamp, in order of rows."""
+        """Every wrong timestamp, in row order."""
         raise NotImplementedError
 
     def account(self, row: int, code: int, component: int) -> Account:
-        """Puts an error into words."""
+        """Describes one error."""
         raise NotImplementedError
 
     @cached_property
@@ -198,7 +200,7 @@ class LogicalClocks(RowView):
 
     @cached_property
     def errors(self) -> Errors:
-        """Wrong timestamps, then places that two events take and that are missing; a duplicate's timestamp follows."""
+        """Wrong timestamps, then duplicate and missing sequence numbers. A duplicate explains its own timestamp."""
         errors, again = self._judged.certain(), self.execution.program_order.repeated(self.trace)
         duplicate = among(again, errors.at)
         errors = errors.caused_by(np.where(duplicate >= 0, len(errors) + duplicate, errors.cause))
@@ -208,16 +210,18 @@ class LogicalClocks(RowView):
 
     @cached_property
     def unrecorded(self) -> Int64:
-        """Rows of timestamps that are right only if events before them were not recorded, but for processes that had
-        begun before the recording."""
+        """The rows of timestamps that are right only if earlier events are unrecorded.
+
+        Processes that started before the recording are not included.
+        """
         return difference(self._judged.at[self._judged.doubtful], np.concatenate([self.errors.at, self.begun_before]))
 
     def _gaps(self, declared_whole: bool) -> Int64:
-        """Rows before which events are missing, of processes that are declared recorded whole, or that are not."""
+        """The rows that follow a gap in `seq`, at processes that are declared whole or at those that are not."""
         rows = self.execution.derive(Gaps).rows_after_gap
         rows = rows[self.execution.program_order.index[rows] > 0]
-        found: Int64 = rows[self.declared_whole(rows) == declared_whole]
-        return found
+        chosen: Int64 = rows[self.declared_whole(rows) == declared_whole]
+        return chosen
 
     def declared_whole(self, rows: Int64) -> Bool:
         """Which events belong to a process that is declared recorded from start to end."""
@@ -229,10 +233,12 @@ class LogicalClocks(RowView):
         return bool(self.declared_whole(self.timed.first).all())
 
     def missing_between(self, before: Int64, rows: Int64) -> Int64:
-        """How many events that advance the clock can have happened at most between pairs of a process, though they are
-        not recorded: none where the process is declared recorded from start to end. Other clocks that advance at the
-        same sorts of events would have counted them. before: -1: from the start."""
-        most, must = np.full(len(rows), FAR), self.convention.must
+        """The most unrecorded ticks that can lie between each pair of events of one process.
+
+        There are none if the process is declared whole. Other clocks that tick at the same sorts of events would have
+        counted them. A `before` of -1 means the start of the process.
+        """
+        most, must = np.full(len(rows), UNLIMITED), self.convention.must
         for kind in self.witnesses if len(rows) else ():
             if kind.recorded(self.execution):
                 other = self.execution.derive(kind)
@@ -244,53 +250,54 @@ class LogicalClocks(RowView):
 
     @property
     def compared(self) -> bool:
-        """Whether some timestamp has another one, before it at its process or at its send, that it could contradict."""
+        """Whether some timestamp has a predecessor or a send that it could contradict."""
         send_of, present = self.messages.send_of, self.timed.present
         return bool((self.timed.before >= 0).any() or (present & (send_of >= 0) & present[send_of]).any())
 
     @property
-    def words(self) -> tuple[str, ...]:
-        """What was inferred of the recorder."""
-        return (self.convention.words,)
+    def inferences(self) -> tuple[str, ...]:
+        """What was inferred about the recorder, apart from which events tick."""
+        return ()
 
     def finding(
-        self, *others: Finding, facts: Mapping[str, int] | None = None, reasons: tuple[str, ...] = ()
+        self, *others: Finding, facts: Mapping[str, int] | None = None, reasons: tuple[Statement, ...] = ()
     ) -> Finding:
-        """What is wrong with them, causes first; then what other rules say."""
+        """The errors in these timestamps, causes first, followed by the findings of other rules."""
         missing = {"gaps in seq": len(self._gaps(False)), "zeros taken as no timestamp": self.timed.absent}
         facts = {**self.errors.facts, **{name: n for name, n in {**missing, **(facts or {})}.items() if n}}
         causes, count = self.errors.causes(self.execution).tolist(), self.timed.count
-        why = f"its clock is right only if events before it were not recorded{DECLARE}"
+        why = Statement(Why.EVENTS_MISSING, f"its clock is right only if events before it were not recorded{DECLARE}")
         own = Finding(count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why)
-        compared = self.compared or causes or any(found.examined for found in others)
-        for found in others:
-            facts |= found.facts
+        compared = self.compared or causes or any(other.examined for other in others)
+        for other in others:
+            facts |= other.facts
+        assumed = self.inferences if self.convention.textbook else (self.convention.words, *self.inferences)
         return together(
             self, "event", own, *others, examined=count if compared else 0, facts=facts,
-            method="; ".join(["local: previous event and send", *self.words]),
-            reasons=(*self.convention.doubts, *reasons), remark="".join(found.remark for found in others),
-            rests_on=tuple(f"clocks: {words}" for words in self.words if words != PLAIN),
+            method="; ".join(["local: previous event and send", self.convention.words, *self.inferences]),
+            reasons=(*self.convention.doubts, *reasons), remark="".join(other.remark for other in others),
+            rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}") for words in assumed),
         )  # fmt: skip
 
     def describe(self, number: int) -> Violation:
-        """One error in words, with its witness."""
+        """Builds the violation for one error."""
         row, code = int(self.errors.at[number]), int(self.errors.code[number])
         following = int(self.errors.consequences[number])
         if code in (DUPLICATE, MISSING):
-            told = self._misplaced(row, code)
+            account = self._describe_seq(row, code)
         else:
-            told = self.account(row, code, int(self.errors.component[number]))
-        return self.reported(code, told, row, following)
+            account = self.account(row, code, int(self.errors.component[number]))
+        return self.report(code, account, row, following)
 
-    def reported(self, code: int, told: Account, row: int, following: int) -> Violation:
-        """A violation at an event. following: how many other errors it explains."""
+    def report(self, code: int, account: Account, row: int, following: int) -> Violation:
+        """Builds a violation at an event. `following` is the number of other errors that it explains."""
         more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause." if following else ""
         (anomaly, rule), at = ANOMALIES[code], self.trace.place(row)
-        facts = {"rule": rule, **told.facts, "at": at, "consequences": following}
-        return self.violation(anomaly, told.sentence + more, (*told.events, row), facts)
+        facts = {"rule": rule, **account.facts, "at": at, "consequences": following}
+        return self.violation(anomaly, account.sentence + more, (*account.events, row), facts)
 
     def not_greater(self, row: int, cause: int, noun: str, stamp: Callable[[int], Any], expected: Any) -> Account:
-        """An event whose timestamp does not exceed that of its cause."""
+        """Describes an event whose timestamp does not exceed that of its cause."""
         whose = f"{self.event(cause)} before it"
         if cause == self.messages.send_of[row]:
             whose = f"its send, {self.event(cause)}"
@@ -301,8 +308,8 @@ class LogicalClocks(RowView):
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}
         return Account(f"{sentence}{same}{stamp(cause)}.", [cause], facts)
 
-    def _misplaced(self, row: int, code: int) -> Account:
-        """A place that two events have, or that none has."""
+    def _describe_seq(self, row: int, code: int) -> Account:
+        """Describes a sequence number that two events have, or that none has."""
         trace, program = self.trace, self.execution.program_order
         earlier = int(program.rows[program.starts[trace.process[row]] + program.index[row] - 1])
         process, seq, last = self.process(row), int(trace.seq[row]), int(trace.seq[earlier])
@@ -315,11 +322,12 @@ class LogicalClocks(RowView):
 
 
 class CountingClocks(LogicalClocks):
-    """Clocks that count events: Lamport's, and each process's own component of its vectors.
+    """Clocks that count events: Lamport clocks, and a process's own component of a vector clock.
 
     Attributes
     ----------
-    name: the column. clock: shape (n,), what it showed.
+    name: the column.
+    clock: shape (n,): the count at each event.
     """
 
     name: str
@@ -330,25 +338,28 @@ class CountingClocks(LogicalClocks):
         """Whether the trace has such timestamps."""
         return cls.name in execution.trace
 
-    def ticks(self, send_of: Int64, tick: int = FAR) -> Int64:
-        """How many events kept, and how many advanced, the clock of their process: shape (3, 2), by class.
-        Sends always do.
+    def ticks(self, send_of: Int64, tick: int = UNLIMITED) -> Int64:
+        """Shape (3, 2): how many events of each class kept, and how many advanced, their clock. Sends always advance.
 
-        send_of: the sends that receives must pass anyway; empty: none. tick: by how much an event advances it at most.
+        send_of: the send that each receive must exceed anyway; empty to ignore sends.
+        tick: the most by which one event advances the clock.
         """
         counts, timed = np.zeros((len(CLASSES), 2), np.int64), self.timed
         kernels("clocks", work=len(self.trace)).ticks(
             self.trace.kind, self.clock, timed.present, timed.before, timed.missed, timed.restarted, send_of, tick,
             counts,
         )  # fmt: skip
-        counts[SEND] = 0, FAR
+        counts[SEND] = 0, UNLIMITED
         return counts
 
     def between(self, before: Int64, rows: Int64, itself: Bool) -> Int64:
-        """How many events there can have been at most between two timestamps of a process, since each advances the
-        clock; `FAR` where it does not tell. before: -1: from the start. itself: whether the later one did, too."""
+        """The most events that can lie between two timestamps of a process; `UNLIMITED` if the clock does not tell.
+
+        before: the earlier row, or -1 for the start of the process.
+        itself: whether the later event ticked too.
+        """
         known = self.timed.present[rows] & ((before < 0) | self.timed.present[before])
-        known &= np.abs(self.clock[rows]) < FAR
+        known &= np.abs(self.clock[rows]) < UNLIMITED
         earlier = np.where(before >= 0, self.clock[before], -1)
-        between: Int64 = np.where(known & (np.abs(earlier) < FAR), self.clock[rows] - earlier - itself, FAR)
+        between: Int64 = np.where(known & (np.abs(earlier) < UNLIMITED), self.clock[rows] - earlier - itself, UNLIMITED)
         return between

@@ -9,6 +9,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.clock.convention import Convention
 from tracekit.checks.clock.lamport import LamportClocks
@@ -26,7 +27,7 @@ from tracekit.checks.clock.logical import (
     Errors,
     among,
     errors_of,
-    systematic,
+    merge_systematic,
 )
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.execution import Execution
@@ -39,7 +40,7 @@ from tracekit.rules.rule import Finding, rule
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
-WORDS = {
+SUMMARIES = {
     WENT_BACK: "{event} knows {here} of {name}, but {earlier} before it knew {known}.",
     STOOD_STILL: "{event} counts {here} of {name}, as many as {earlier} before it. Each event must add one.",
     MISSING_MERGE: "{event} knows {here} of {name}, but the message that it received knew {brought}.",
@@ -48,7 +49,7 @@ WORDS = {
     OWN_JUMPED: "{event} counts {here} of {name}, but there can have been only {wanted}.",
     RESTARTED: "{event} knows {here} of {name}, but {earlier} knew {known}. A restart must not reset the clock.",
 }
-"""By code; ``{here}`` is ``5 events``."""
+"""The summary for each error code. ``{here}`` becomes, for example, ``5 events``."""
 
 
 class VectorClocks(CountingClocks):
@@ -57,8 +58,8 @@ class VectorClocks(CountingClocks):
     Attributes
     ----------
     clock: shape (n,): each event's own component.
-    learned: shape (n,): events that may know anything, whether or not their send has a vector.
-    strangers: rows with a vector, other than of zeros, at a process that has no component.
+    learned: shape (n,): events that may know anything, because their send is unknown.
+    strangers: the rows with a nonzero vector at a process that has no component.
     """
 
     name = "vclock"
@@ -85,20 +86,20 @@ class VectorClocks(CountingClocks):
 
     @property
     def compared(self) -> bool:
-        """A single vector may already know too much."""
+        """Always true, because a single vector can already know too much."""
         return True
 
     def _all_zero(self, among: Bool) -> Bool:
-        """Shape (n,): which of some vectors consist of zeros only."""
+        """Shape (n,): which of these vectors are all zeros."""
         rows, offsets = np.flatnonzero(among), self.column.offsets
         owner, at = expand_ranges(offsets[rows], offsets[rows + 1])
         nonzero = np.bincount(owner, weights=self.values[at] != 0, minlength=len(rows)) > 0
-        found = np.zeros(len(among), np.bool_)
-        found[rows[~nonzero]] = True
-        return found
+        zero = np.zeros(len(among), np.bool_)
+        zero[rows[~nonzero]] = True
+        return zero
 
     def entries(self, rows: Int64, component: Int64) -> Int64:
-        """Components of vectors; zero beyond a vector's end, and for no row (-1)."""
+        """One component of each vector; zero past the vector's end, and for the row -1."""
         offsets = self.column.offsets
         has = (rows >= 0) & (component < (offsets[rows + 1] - offsets[rows]))
         out = np.zeros(len(rows), np.int64)
@@ -106,29 +107,31 @@ class VectorClocks(CountingClocks):
         return out
 
     def sends(self, rows: Int64) -> Int64:
-        """Rows of the sends that events received and that have a vector; -1 where there is none."""
+        """The row of the send that each event received, if it has a vector; -1 otherwise."""
         send_of = self.messages.send_of[rows]
         return np.where(self.timed.present[send_of], send_of, -1)
 
     def judge(self) -> Errors:
-        """O(n p): each event against the one before it at its process, and against its send."""
+        """Compares each event with the previous one at its process, and with its send. O(n p)."""
         trace, loops = self.trace, kernels("clocks", work=len(self.values) + len(self.trace))
-        found = np.zeros(len(trace), np.int64)
+        codes = np.zeros(len(trace), np.int64)
         loops.vector_errors(
             self.execution.program_order.walk, trace.process, self.column.offsets, self.values, self._state(),
-            self.messages.send_of, trace.components, found,
+            self.messages.send_of, trace.components, codes,
         )  # fmt: skip
-        bad = np.flatnonzero(found)
-        errors = errors_of(bad, found[bad] % loops.CODES, found[bad] // loops.CODES)
+        bad = np.flatnonzero(codes)
+        errors = errors_of(bad, codes[bad] % loops.CODES, codes[bad] // loops.CODES)
         errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
-        errors = self._explained(errors) if len(errors) else errors
+        errors = self._link_causes(errors) if len(errors) else errors
         eventless = np.bincount(trace.process, minlength=len(trace.processes)) == 0
         errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = UNKNOWN_PROCESS
-        return errors + self._strange(len(errors))
+        return errors + self._stranger_errors(len(errors))
 
-    def _strange(self, others: int) -> Errors:
-        """Vectors at processes that have no component; of each process the first stands for all. others: how many
-        errors there are before these."""
+    def _stranger_errors(self, others: int) -> Errors:
+        """Errors for vectors at processes that have no component. A process's first one is the cause of the rest.
+
+        others: how many errors precede these.
+        """
         rows = self.strangers
         _, first, which = np.unique(self.trace.process[rows], return_index=True, return_inverse=True)
         leader = others + first[which]
@@ -136,7 +139,7 @@ class VectorClocks(CountingClocks):
         return replace(errors_of(rows, np.full(len(rows), UNKNOWN_PROCESS)), cause=leader)
 
     def _state(self) -> Int64:
-        """Shape (n,): the bits that the kernel reads."""
+        """Shape (n,): the flags that the kernel reads."""
         timed, loops = self.timed, kernels("clocks", work=0)
         of_kind = loops.PRESENT + loops.MUST_TICK * self.convention.must + loops.MAY_TICK * self.convention.may
         state: Int64 = np.asarray(of_kind, np.int64)[self.trace.kind]
@@ -148,29 +151,29 @@ class VectorClocks(CountingClocks):
         return state
 
     def _right_if_unrecorded(self, errors: Errors) -> Bool:
-        """Which errors are none if events of their process were not recorded.
+        """Which errors unrecorded events of their process could explain.
 
-        Each event that ticks counts in its process's own component, and may have brought news; a receive that does not
-        tick leaves no trace. A Lamport clock may show that there was no room for so many.
+        Each event that ticks counts in its process's own component and may have brought news. A receive that does not
+        tick leaves no trace. A Lamport clock may show that there was no room for that many events.
         """
         rows, kind, before = errors.at, self.trace.kind[errors.at], self.timed.before[errors.at]
         own, high = self.trace.process[rows] == errors.component, isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
         grown = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
         counted = grown - self.convention.must[kind] > self.timed.missed[rows]
         counted &= grown - self.convention.must[kind] <= self.missing_between(before, rows)
-        # A message cannot know of its own receipt, nor of what came after.
+        # A message cannot know of its own receipt, or of anything after it.
         brought = self.entries(self.sends(rows), errors.component)
         yet_to_come = own & (brought > self.clock[rows] - self.convention.must[kind])
         unseen = ~own & (not self.convention.must[Kind.RECEIVE]) & ~self.declared_whole(rows)
         doubtful: Bool = high & ((counted & ~yet_to_come) | unseen)
         return doubtful
 
-    def _explained(self, errors: Errors) -> Errors:
-        """Tells what is wrong from what only seems so beside it.
+    def _link_causes(self, errors: Errors) -> Errors:
+        """Separates real errors from those that only look wrong next to them.
 
-        An event that is too high only beside one that is too low in the same component, or the other way round, follows
-        from that one. Messages that bring a receiver more of its own events than there were follow from the first
-        event at another process that claimed to know of them.
+        An event that is too high only next to one that is too low in the same component, or the reverse, follows from
+        that one. A message that credits its receiver with more events than it had follows from the first event at
+        another process that claimed to know of them.
         """
         cause, component = errors.cause.copy(), errors.component
         high = isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
@@ -187,11 +190,10 @@ class VectorClocks(CountingClocks):
         too_much = np.flatnonzero((errors.code == FROM_THE_FUTURE) & own)
         claim = among(claimed, component[too_much])
         cause[too_much[claim >= 0]] = claims[first[claim[claim >= 0]]]
-        return self._systematic(errors.caused_by(cause))
+        return self._merge_systematic(errors.caused_by(cause))
 
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
-        """Whether each event is surely lower, and surely higher, in the component than predecessor and send give; and
-        what they give."""
+        """Whether each component is certainly too low, whether it is certainly too high, and its right value."""
         before, missed, kind = self.timed.before[rows], self.timed.missed[rows], self.trace.kind[rows]
         here, earlier, send = self.entries(rows, component), self.entries(before, component), self.sends(rows)
         brought, own = self.entries(send, component), self.trace.process[rows] == component
@@ -200,12 +202,15 @@ class VectorClocks(CountingClocks):
         sure = own | ~(unseen | (missed > 0))
         right = np.maximum(earlier, brought) + own * self.convention.may[kind]
         most = right + own * (missed + STARTED * (before < 0))
-        right -= own & (before < 0)  # clocks may count from 0
+        right -= own & (before < 0)  # Clocks may count from 0.
         return (here < earlier) | (~own & (here < brought)) | stands, sure & (here > most), right
 
-    def _systematic(self, errors: Errors) -> Errors:
-        """A process whose own component is off seems wrong by as much to all who hear of it. One that takes over what
-        it receives too late, or not at all, lacks it at each receive, or has it only at the events after."""
+    def _merge_systematic(self, errors: Errors) -> Errors:
+        """Merges the errors of two systematic mistakes.
+
+        If a process's own component is off, everyone who hears of it seems wrong by the same amount. If a process
+        merges received vectors late or never, it lacks their news at every receive.
+        """
         rows, component, process = errors.at, errors.component, self.trace.process
         send, before = self.sends(rows), self.timed.before[rows]
         here, known, brought = (self.entries(r, component) for r in (rows, before, send))
@@ -216,16 +221,16 @@ class VectorClocks(CountingClocks):
             ((about | own) & (~own | (before >= 0)), component, np.where(own, jumped, brought - here)),
             (late, process[rows], errors.code),
         )
-        # Late stamps seem too low and too high in turn, so that each explains the next: the fewest causes are right.
+        # Late merges look too low and too high in turn, so each explains the next. Choose the fewest causes.
         apart = errors.caused_by(np.where(late, -1, errors.cause))
-        return min((systematic(e, *ways) for e in (errors, apart)), key=lambda e: int(e.root.sum()))
+        return min((merge_systematic(e, *ways) for e in (errors, apart)), key=lambda e: int(e.root.sum()))
 
     def text(self, row: int) -> str:
         """What an event did, with its vector."""
         return f"{super().text(row)}, vclock {self.column.at(int(row))}"
 
     def account(self, row: int, code: int, component: int) -> Account:
-        """One error in words."""
+        """Describes one error."""
         trace, process = self.trace, self.process(row)
         if trace.process[row] >= trace.components:
             known = listed(trace.processes[: trace.components])
@@ -235,7 +240,7 @@ class VectorClocks(CountingClocks):
         here, known, brought = self.entries(np.array([row, earlier, send]), np.full(3, component)).tolist()
         own, name = component == trace.process[row], trace.processes[component]
         wanted = max(known, brought) + int(own) * int(self.convention.may[trace.kind[row]])
-        words = WORDS[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
+        words = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
         if code == FROM_THE_FUTURE and own:
             here, wanted = brought, known
             words = "{event} received a message that knows {here} of {name}, but there had been only {wanted}."
@@ -248,9 +253,15 @@ class VectorClocks(CountingClocks):
 
 
 @immutable
-class Known(Facts):
-    """Events that know another one, which contradicts them. component: its process; other: its row, -1 where it was not
-    recorded; follows: whether one of the two processes has a clock that is wrong by itself."""
+class Contradicted(Facts):
+    """Events that know of another event whose vector contradicts theirs.
+
+    Attributes
+    ----------
+    component: the other event's process.
+    other: its row; -1 if it is not recorded.
+    follows: whether either process has a clock that is already wrong on its own.
+    """
 
     process: Int64
     component: Int64
@@ -258,12 +269,12 @@ class Known(Facts):
     follows: Bool
 
     @classmethod
-    def of(cls, clocks: VectorClocks, found: Contradictions) -> Known:
-        """Those of timestamps."""
+    def of(cls, clocks: VectorClocks, pairs: Contradictions) -> Contradicted:
+        """The contradictions between events that have usable timestamps."""
         process, present = clocks.trace.process, clocks.timed.present
         wrong = np.bincount(process[clocks.errors.at], minlength=len(clocks.trace.processes)) > 0
-        mine, theirs = process[found.rows].astype(np.int64), found.components
-        known = cls(found.rows, mine, theirs, found.others, wrong[mine] | wrong[theirs])
+        mine, theirs = process[pairs.rows].astype(np.int64), pairs.components
+        known = cls(pairs.rows, mine, theirs, pairs.others, wrong[mine] | wrong[theirs])
         return known[present[known.at] & ((known.other < 0) | present[known.other])]
 
 
@@ -275,11 +286,14 @@ def vector(clocks: VectorClocks) -> Finding:
     """Recorded vector timestamps are the ones that program order and messages give."""
     late = len(clocks.begun_before)
     facts = {"events with unknown sends": clocks.unsent, "processes that had begun before": late}
-    return clocks.finding(contradicting(clocks), facts=facts)
+    return clocks.finding(check_contradictions(clocks), facts=facts)
 
 
-def contradicting(clocks: VectorClocks) -> Finding:
-    """O(n p) where some event may have received an unknown message; else the rules of one event suffice."""
+def check_contradictions(clocks: VectorClocks) -> Finding:
+    """Compares vectors across processes if some event may have received an unknown message. O(n p).
+
+    Otherwise the rules for single events are enough.
+    """
     if not (clocks.learned & clocks.timed.present).any():
         return Finding(0)
     trace, program, recovered = clocks.trace, clocks.execution.program_order, clocks.execution.happens_before.recovered
@@ -289,19 +303,25 @@ def contradicting(clocks: VectorClocks) -> Finding:
         certain = possible = Contradictions.of(trace, program, np.ones(len(Kind), np.bool_))
     if len(possible.rows):
         certain = Contradictions.of(trace, program, clocks.convention.must)
-    known, doubtful = Known.of(clocks, certain), Known.of(clocks, possible)
+    known, doubtful = Contradicted.of(clocks, certain), Contradicted.of(clocks, possible)
     known = known[known.other >= 0]
     groups = known[~known.follows].per("process", "component")
     following, undecided = len(known) - len(groups), difference(doubtful[~doubtful.follows].at, known.at)
     return Finding(
-        clocks.timed.count - len(undecided), groups, lambda group: _violation(clocks, group), undecided=undecided,
-        why=f"what it knows of others is right only if events were not recorded{'' if clocks.whole else DECLARE}",
+        clocks.timed.count - len(undecided),
+        groups,
+        lambda group: _violation(clocks, group),
+        undecided=undecided,
+        why=Statement(
+            Why.EVENTS_MISSING,
+            f"what it knows of others is right only if events were not recorded{'' if clocks.whole else DECLARE}",
+        ),
         facts={"contradictions that follow from these": following} if following else {},
-    )  # fmt: skip
+    )
 
 
-def _violation(clocks: VectorClocks, group: Known) -> Violation:
-    """The first of a process's contradictions with another one."""
+def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
+    """Describes the first contradiction between one process and another."""
     trace, row, other, known = clocks.trace, int(group.at[0]), int(group.other[0]), int(group.component[0])
     every = range(trace.components)
     mine, theirs = (clocks.entries(np.full(len(every), r), np.array(every)).tolist() for r in (row, other))
@@ -316,5 +336,5 @@ def _violation(clocks: VectorClocks, group: Known) -> Violation:
     else:
         code, c, facts = FROM_THE_FUTURE, int(trace.process[row]), {"recorded": theirs[trace.process[row]]}
         sentence = f"{here} and {there} know of each other: neither can have been first."
-    told = Account(sentence, [other], {"component": name[c], **facts})
-    return clocks.reported(code, told, row, len(group) - 1)
+    account = Account(sentence, [other], {"component": name[c], **facts})
+    return clocks.report(code, account, row, len(group) - 1)
