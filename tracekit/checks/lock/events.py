@@ -1,17 +1,16 @@
-"""What is recorded about who has which lock: by whoever decides, by the holders, or as operations of clients."""
+"""Who holds which lock, as recorded by the lock service, by the holders, or as client operations."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from functools import cached_property
-from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
-from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import Facts
 from tracekit.rules.timeline import Timeline
@@ -20,24 +19,24 @@ from tracekit.trace.schema import Kind
 
 GRANT, KEEP, EXTEND, END = range(4)
 DECIDED = {"lock.grant": GRANT, "lock.keep": KEEP, "lock.extend": EXTEND, "lock.release": END, "lock.expire": END}
-"""What a lock service records; in Lamport's algorithm each process for itself."""
+"""The events that a lock service records. In Lamport's algorithm, each process is its own service."""
 HELD = {"lock.acquire": GRANT, "lock.renew": EXTEND, "lock.leave": END, "lock.lapse": END}
-"""What the holder of a lease records."""
+"""The events that the holder of a lease records."""
 EXCLUSIVE, SHARED, UNCLEAR = range(3)
 MODES = {"exclusive": EXCLUSIVE, "shared": SHARED}
 ACQUIRE, RELEASE = ("acquire", "lock"), ("release", "unlock")
-"""Operations of clients."""
+"""The names of client operations."""
 
 
 @immutable
 class Events(Facts):
-    """Events that say who has a lock, or had it until then.
+    """Events that say who holds a lock, or held it until then.
 
     Attributes
     ----------
-    what: `GRANT`, `KEEP` (held, not since when), `EXTEND` or `END`.
-    since: the event after which it happened: itself, but for a release whose request is not recorded.
-    holding: the number of the holding that it belongs to, see `Holdings`; -1 before that is known.
+    what: `GRANT`, `KEEP` (held since an unknown time), `EXTEND` or `END`.
+    since: the event after which it happened. That is the event itself, except for a release without its request.
+    holding: the number of its holding (see `Holdings`); -1 until that is assigned.
     """
 
     process: Int64
@@ -51,13 +50,13 @@ class Events(Facts):
 
 @immutable
 class Calls(Facts):
-    """Operations of clients by which they get a lock or give it back; `at`: where they are answered, else asked for.
+    """Client operations that acquire or release a lock. `at` is the response, or the request if there is none.
 
     Attributes
     ----------
-    asked: the request; -1: not recorded.
-    op: what joins the two within a process; -1: their order.
-    gets: whether it is for getting the lock.
+    asked: the request; -1 if it is not recorded.
+    op: the id that pairs request and response within a process; -1 if their order does.
+    gets: whether the operation acquires the lock.
     done: whether it succeeded.
     """
 
@@ -70,13 +69,13 @@ class Calls(Facts):
 
 
 class Locks(Timeline):
-    """What events say of locks."""
+    """The lock events of a run."""
 
     names_from = ("peer", "lock.holder", "lock.by")
 
     @cached_property
     def holder(self) -> Int64:
-        """Of whose holding each event speaks; its own process's where it names nobody."""
+        """The holder that each event is about; its own process if it names none."""
         holder = self.texts("lock.holder", lambda name: self.codes.get(name, -1))
         return np.where(holder >= 0, holder, self.process)
 
@@ -87,12 +86,12 @@ class Locks(Timeline):
 
     @cached_property
     def lock(self) -> Int64:
-        """Which lock each event is about; -1 where it names none."""
+        """The lock that each event is about; -1 if it names none."""
         return self.texts("lock.name")
 
     @cached_property
     def mode(self) -> Int64:
-        """The mode that each event states, or the request that it answers; `UNCLEAR`: none of `MODES`; -1: absent."""
+        """The mode that each event or its request states; `UNCLEAR` if it is not in `MODES`, -1 if absent."""
         mode = self.texts("lock.mode", lambda text: MODES.get(text.lower(), UNCLEAR))
         if "lock.mode" in self.trace and "f" in self.trace:
             calls = self.calls[(self.calls.asked >= 0) & (mode[self.calls.at] < 0)]
@@ -101,21 +100,26 @@ class Locks(Timeline):
 
     @cached_property
     def unnamed(self) -> Bool:
-        """Events that do not say which lock they are about, though others do."""
+        """Events that do not name their lock, although others do."""
         unnamed: Bool = ~self.present("lock.name") & self.present("lock.name").any()
         return unnamed
 
-    def doubt(self, vague: Int64) -> str:
-        """What events leave open that do not say which lock or holder they are about; empty where there are none."""
+    def doubt(self, vague: Int64) -> Statement | None:
+        """Why these events, which name no lock or no holder, leave the verdict open; None if there are none."""
         if not len(vague):
-            return ""
+            return None
         at = vague.min()
         if self.unnamed[at]:
-            return f"some events name their lock (lock.name) and others do not, as {self.event(at)}"
-        return f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to somebody else"
+            return Statement(
+                Why.FIELD_MISSING, f"some events name their lock (lock.name) and others do not, as {self.event(at)}"
+            )
+        return Statement(
+            Why.FIELD_MISSING,
+            f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to somebody else",
+        )
 
     def events(self, names: Mapping[str, int]) -> Events:
-        """Events of some names, in program order."""
+        """The events with these names, in program order."""
         what = np.full(len(self.rows), -1)
         for name, code in names.items():
             what[self.named(name)] = code
@@ -126,16 +130,16 @@ class Locks(Timeline):
 
     @cached_property
     def calls(self) -> Calls:
-        """Operations acquire and release; one that is answered again, stands there again."""
-        done, places, none = self.execution.operations, self.positions, np.full(1, -1)
-        asked, answered = np.append(places, none)[done.invoke], np.append(places, none)[done.completion]
+        """The acquire and release operations. One that gets a second response appears twice."""
+        done, positions, none = self.execution.operations, self.positions, np.full(1, -1)
+        asked, answered = np.append(positions, none)[done.invoke], np.append(positions, none)[done.completion]
         gets, gives = self._called(ACQUIRE), self._called(RELEASE)
         again = difference(np.flatnonzero((gets | gives) & self.kind(Kind.OK)), answered)
         asked, answered = np.append(asked, np.full(len(again), -1)), np.append(answered, again)
         at = np.where(answered >= 0, answered, asked)
         key, other = self.values("key"), np.where(asked >= 0, asked, at)
         lock = np.where(key[at] >= 0, key[at], key[other])
-        refused = self.kind(Kind.FAIL) | self._says_no
+        refused = self.kind(Kind.FAIL) | self._returns_false
         outcome = np.where(refused, NO, np.where(self.kind(Kind.OK), YES, MAYBE))[at]
         calls = Calls(at, asked, self.process[at], self.values("op")[at], lock, gets[at] | gets[other], outcome)
         calls = calls[calls.gets | gives[at] | gives[other]]
@@ -149,16 +153,16 @@ class Locks(Timeline):
         return np.zeros(len(self.rows), np.bool_) if f is None else among(f, *names)[self.rows]
 
     @cached_property
-    def _says_no(self) -> Bool:
+    def _returns_false(self) -> Bool:
         value = self.trace.get("value")
         return np.zeros(len(self.rows), np.bool_) if value is None else among(value, "false")[self.rows]
 
     @cached_property
     def client_events(self) -> Events:
-        """Operations as events: who is answered that it has a lock has it from then on, until it asks to release it.
+        """Operations as events. A client holds a lock from the response to its acquire until its request to release.
 
-        Both ends lie inside of the time in which the client really had it. An attempt to release counts as one,
-        whatever came of it: a service that refuses it says that the client does not have the lock.
+        Both ends lie within the time in which it really held the lock. Any attempt to release counts, because a service
+        that refuses one is saying that the client does not hold the lock.
         """
         calls = self.calls[~self.calls.gets | (self.calls.done == YES)]
         ends, asked = ~calls.gets, calls.asked >= 0
@@ -168,43 +172,32 @@ class Locks(Timeline):
         what = np.where(ends, END, GRANT)
         return Events(at, calls.process, calls.lock, calls.process, none, what, since, none).first("at")
 
-    def violation(self, anomaly: str, summary: str, *more: Any, **named: Any) -> Violation:
-        """See `Timeline`; a sentence about a lock without a name begins with a capital letter."""
-        summary = f"The{summary[3:]}" if summary.startswith("the lock ") else summary
-        return super().violation(anomaly, summary, *more, **named)
-
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """Who had the lock from when to when."""
-        from tracekit.checks.lock.picture import holdings_around  # which reads these events
-
-        return holdings_around(self, places)
-
     def begins(self, at: int) -> str:
-        """What the first event of a holding says."""
+        """Describes the first event of a holding."""
         got = self.trace.kind[self.rows[at]] == Kind.OK
         return f"is answered that it has {self.lock_name(at)}" if got else self.text(at)
 
-    def lock_name(self, at: int) -> str:
-        """The lock of an event, for a sentence: ``l1``; ``the lock`` where locks have no names."""
+    def lock_name(self, at: int, unnamed: str = "the lock") -> str:
+        """The lock of an event, for use in a sentence: ``l1``, or `unnamed` if locks have no names."""
         fields = self.trace.fields(int(self.rows[at]))
         name = fields.get("lock.name", fields.get("key"))
-        return "the lock" if name is None or name == "" else str(name)
+        return unnamed if name is None or name == "" else str(name)
 
 
 def among(column: Column, *texts: str) -> Bool:
-    """Where a column has one of some texts."""
+    """Where a column has one of these strings."""
     if column.texts is None:
         return np.zeros(len(column), np.bool_)
     return column.present & isin(column.values, [column.code(text) for text in texts])
 
 
 def acquires(execution: Execution) -> bool:
-    """Whether clients acquire locks by operations."""
+    """Whether clients acquire locks through operations."""
     return _operates(execution, ACQUIRE)
 
 
 def releases(execution: Execution) -> bool:
-    """Whether clients release locks by operations."""
+    """Whether clients release locks through operations."""
     return _operates(execution, RELEASE)
 
 

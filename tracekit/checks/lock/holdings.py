@@ -1,4 +1,4 @@
-"""Holdings: who had which lock, from which event on, and until when."""
+"""Holdings: who held which lock, from which event, and until when."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.lock.ends import Ends, leases
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, UNCLEAR, Events, Locks
 from tracekit.execution import Execution
@@ -20,13 +21,13 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class Holding(Facts):
-    """Somebody's having a lock; `at` is the first event that shows it.
+    """Periods in which one holder had one lock. `at` is the first event that shows each.
 
     Attributes
     ----------
-    process: where that is recorded.
-    begun: whether its beginning is recorded; else it began some time before.
-    sure: whether its events certainly belong together, and stand in their order.
+    process: the process that recorded that event.
+    begun: whether the grant is recorded. Otherwise the holding began at some earlier time.
+    sure: whether its events certainly belong together, in their order.
     """
 
     process: Int64
@@ -38,25 +39,25 @@ class Holding(Facts):
 
 
 class Holdings:
-    """What some events tell of holdings.
+    """The holdings that some lock events show.
 
     Parameters
     ----------
     events: see `Events`.
-    given_back: name of the event by which a holding ends early; empty: of operations.
-    stops: whether a holder whose process stops has the lock no more.
+    given_back: the name of the event that ends a holding early; empty if the events are client operations.
+    stops: whether a holder loses the lock when its process stops.
 
     Attributes
     ----------
-    events: the same, each with the number of its holding; -1: it ends one of which nothing else is recorded.
-    all: the holdings, lock after lock, each lock's in the order in which they began.
+    events: the same events with the numbers of their holdings; -1 for the end of an otherwise unrecorded holding.
+    all: the holdings, sorted by lock and then by start.
     ends: when they end.
     """
 
     def __init__(self, locks: Locks, events: Events, given_back: str, stops: bool) -> None:
         self.locks, self.given_back = locks, given_back
         self.time = RealTime(locks, events.at, in_file_order=not given_back)
-        events = _numbered(events[self.time.in_order(events.at)], locks.mode)
+        events = _assign_holdings(events[self.time.in_order(events.at)], locks.mode)
         heads = events[events.what != END].first("holding")
         heads = heads[self.time.in_order(heads.at)].by("lock")
         number = np.full(len(events), -1)
@@ -74,12 +75,12 @@ class Holdings:
         return len(self.all)
 
     def _sure(self, heads: Events) -> Bool:
-        """Which holdings' events certainly belong together and stand in their order.
+        """Which holdings have events that certainly belong together, in their order.
 
-        Without tokens, their order decides which belong together. No end may come before the beginning; and no process
-        grants a token anew of which it recorded the end. All that state a mode state the same.
+        Without tokens, only the order of events can group them. No end may precede the start, no process may grant a
+        token again after recording its end, and all stated modes must agree.
         """
-        events, sure = self.events, np.ones(len(heads) + 1, np.bool_)  # the last one stands for no holding
+        events, sure = self.events, np.ones(len(heads) + 1, np.bool_)  # The last entry stands for "no holding".
         by_process = events.by("holding", "at")
         before, after = by_process[:-1], by_process[1:]
         again = (before.holding == after.holding) & (before.process == after.process)
@@ -96,7 +97,7 @@ class Holdings:
         return sure[:-1]
 
     def _stops(self, holders: bool) -> Ends:
-        """The next crash or restart of each holder's process: it then holds nothing. holders: whether that counts."""
+        """The next crash or restart of each holder's process, if `holders` says that these end a holding."""
         stops = np.flatnonzero(self.locks.kind(Kind.CRASH, Kind.RESTART) & holders)
         following = np.searchsorted(stops, self.all.at)
         mine = np.flatnonzero((following < len(stops)) & (self.all.holder == self.all.process))
@@ -106,16 +107,19 @@ class Holdings:
         return Ends.between(at, mine, self.all.process[mine], at, at)
 
     def over(self, which: Int64, at: Int64) -> Answers:
-        """Whether holdings were over at events, pair by pair, by what is recorded of their ends."""
+        """Whether each holding was over at its event, judging by its recorded ends."""
         over = np.full(len(which), NO)
         pair, end = expand_ranges(*(np.searchsorted(self.ends.holding, which, side) for side in ("left", "right")))
-        np.maximum.at(over, pair, self.ends[end].came(self.time, at[pair]))
+        np.maximum.at(over, pair, self.ends[end].came_before(self.time, at[pair]))
         return over
 
     @cached_property
     def mode(self) -> Int64:
-        """The mode of each holding. One that states none is exclusive, unless its holder's modes are recorded only at
-        other events, such as its requests."""
+        """The mode of each holding.
+
+        One that states none is exclusive, unless its holder's modes are recorded only elsewhere, such as in its
+        requests.
+        """
         locks, events = self.locks, self.events
         stated = events[locks.mode[events.at] >= 0]
         elsewhere = difference(locks.holder[locks.mode > EXCLUSIVE], stated.holder)
@@ -126,32 +130,31 @@ class Holdings:
 
     @cached_property
     def ended_by_mode(self) -> Bool:
-        """Holdings with an end that states their mode, so that no grant of the other mode had replaced them."""
+        """Holdings whose end states their mode, which shows that no grant of the other mode had replaced them."""
         ends = self.events[(self.events.what == END) & (self.locks.mode[self.events.at] >= 0)]
         return isin(np.arange(len(self)), ends.holding)
 
     @cached_property
     def void(self) -> Bool:
-        """Leases that ended as they began."""
+        """Leases that ended as soon as they began."""
         ends = self.ends[(self.ends.late <= self.time.reading[self.ends.at]) & (self.ends.renewed < 0)]
-        found: Bool = isin(np.arange(len(self)), ends.holding)
-        return found
+        mask: Bool = isin(np.arange(len(self)), ends.holding)
+        return mask
 
     @cached_property
-    def retold(self) -> Bool:
-        """Holdings of a lock and holder of whom several processes tell without tokens: maybe of the same grants, each
-        in its own time."""
+    def duplicated(self) -> Bool:
+        """Holdings that several processes record without tokens, so that one grant may appear more than once."""
         alike = self.events[~identified(self.events)].per("lock", "holder")
         return self.all.among(alike.where(alike.differ("process")).facts, "lock", "holder")
 
     @cached_property
     def by_holder(self) -> tuple[Int64, Int64]:
-        """A number for the lock and holder of each holding, a multiple of h + 1; and the holdings sorted by it."""
+        """A code for each holding's lock and holder, which is a multiple of h + 1, and the order that sorts by it."""
         whose = factorize(self.all.codes("lock", "holder"))[1] * (len(self) + 1)
         return whose, order_by(whose)
 
     def holders(self, *which: int) -> tuple[str, ...]:
-        """The names of who has some holdings."""
+        """The names of the holders of these holdings."""
         return tuple(self.locks.names[holder] for holder in self.all.holder[list(which)])
 
     def ended(self, which: int) -> Int64:
@@ -160,7 +163,7 @@ class Holdings:
         return ends
 
     def lasts(self, which: int, at: int) -> int:
-        """How long a holding certainly went on after an event, ns by the common clock; 0: not known."""
+        """How long a holding certainly lasted after an event, in ns by the common clock; 0 if unknown."""
         ends = self.ends[self.ends.holding == which]
         ends = ends[(ends.renewed < 0) | self.time.before(np.full(len(ends), at), ends.renewed)]
         readings = np.where(ends.recorded, self.time.reading[ends.at], ends.early)[self.time.known[ends.at]]
@@ -168,57 +171,70 @@ class Holdings:
         return max(0, int(readings.min() - self.time.reading[at])) if known else 0
 
     def excuse(self, first: int, second: int) -> dict[str, int]:
-        """See `RealTime.excuse`: for two holdings to be apart."""
+        """The clock skew that would separate two holdings; see `RealTime.excuse`."""
         begins = self.all.at[[first, second]]
-        found = self.time.excuse(
+        by_ends = self.time.excuse(
             *((begins[1], end) for end in self.ended(first)), *((begins[0], end) for end in self.ended(second))
         )
         lasts = self.lasts(first, begins[1]) * (self.all.process[first] != self.all.process[second])
-        return found or ({"excused_by_skew_ns": lasts} if lasts and self.time.assumed else {})
+        return by_ends or ({"excused_by_skew_ns": lasts} if lasts and self.time.assumed else {})
 
     @cached_property
     def vague(self) -> Bool:
-        """Events that do not say which lock they are about, though others do; and grants that do not say to whom, by
-        who grants locks to others."""
+        """Events that name no lock although others do, and grants by a lock service that name no holder."""
         events, locks = self.events, self.locks
         takers = unique(locks.process[locks.named("lock.acquire")])
         serves = locks.kind(Kind.SEND)[events.at] | (~isin(events.process, takers) & (len(takers) > 0))
         to_nobody = (events.what == GRANT) & ~locks.present("lock.holder")[events.at] & serves
-        found: Bool = (locks.unnamed[events.at] | to_nobody) & bool(self.given_back)
-        return found
+        mask: Bool = (locks.unnamed[events.at] | to_nobody) & bool(self.given_back)
+        return mask
 
     @cached_property
     def vague_ones(self) -> Bool:
-        """Shape (h + 1,): holdings that such events show; the last one, -1, stands for none."""
-        found: Bool = isin(np.arange(len(self) + 1), self.events.holding[self.vague])
-        return found
+        """Shape (h + 1,): the holdings that have a `vague` event. The last entry stands for "no holding"."""
+        mask: Bool = isin(np.arange(len(self) + 1), self.events.holding[self.vague])
+        return mask
 
     @property
-    def doubt(self) -> str:
-        """What that leaves open; empty where every event says what it is about."""
+    def doubt(self) -> Statement | None:
+        """What unclear modes and `vague` events leave open; None if there are none."""
         for at in self.all.at[self.mode == UNCLEAR][:1]:
-            return f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}: record one of these words"
+            return Statement(
+                Why.FIELD_MISSING,
+                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}: record one of these words",
+            )
         return self.locks.doubt(self.events.at[self.vague])
 
     @property
-    def rests_on(self) -> tuple[str, ...]:
-        """What a verdict supposes."""
-        one = self.given_back and (self.all.lock < 0).all()
-        operations = "locks: held from the answer to acquire until the request to release"
-        one_lock = "one lock (assumed: lock.name is not recorded)"
-        return f"lock order: {self.time.text}", *[one_lock] * bool(one), *[operations] * (not self.given_back)
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumptions behind a verdict about these holdings."""
+        if not self.given_back:
+            return self.order, Statement(
+                Assumed.CONVENTION, "locks: held from the answer to acquire until the request to release"
+            )
+        if (self.all.lock < 0).all():
+            return self.order, Statement(Assumed.MODEL, "one lock (assumed: lock.name is not recorded)")
+        return (self.order,)
+
+    @property
+    def order(self) -> Statement:
+        """The assumption about how the events are ordered in real time."""
+        return Statement(Assumed.REAL_TIME, f"lock order: {self.time.text}")
 
 
 def identified(events: Events) -> Bool:
-    """Which events are about locks whose events all have tokens, so that those with one token belong together."""
+    """Which events are about a lock whose events all have tokens, so that equal tokens group them."""
     named: Bool = ~isin(events.lock, events.lock[events.token < 0])
     return named
 
 
-def _numbered(events: Events, mode: Int64) -> Events:
-    """Each event with the number of its holding: that of its token; else a grant has the number of what follows until
-    its end, as brackets match. events: in the order in which they happened. mode: see `Locks.mode`."""
-    # A writer may take the read lock and then give up the write lock, so each mode has brackets of its own
+def _assign_holdings(events: Events, mode: Int64) -> Events:
+    """Assigns each event to a holding: by token, or else by matching grants with ends like brackets.
+
+    events: in the order in which they happened.
+    mode: see `Locks.mode`.
+    """
+    # A writer may take the read lock and then give up the write lock, so each mode has its own brackets.
     stated = mode[events.at]
     if (stated >= 0).any():
         stated[events.among(events[stated < 0], "lock", "holder")] = -1
@@ -226,7 +242,7 @@ def _numbered(events: Events, mode: Int64) -> Events:
     events, of = alike.facts, alike.of
     tokens, n = identified(events), len(events)
     grants, ends = events.what == GRANT, events.what == END
-    # How many grants are open after each event: an end without a grant does not count
+    # How many grants are open after each event. An end without a grant does not count.
     total = np.cumsum(np.where(grants, 1, np.where(ends, -1, 0)))
     total -= np.append(0, total)[alike.bounds[:-1]][of]
     lowest = np.minimum.accumulate(total - of * (2 * n + 1)) + of * (2 * n + 1)

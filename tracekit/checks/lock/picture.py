@@ -1,8 +1,8 @@
-"""What the picture of a lock's violation shows: who had it from when to when, by the clock that the check goes by."""
+"""Pictures a lock violation: who held the lock and when, by the clock that the check uses."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -12,50 +12,72 @@ from tracekit.base.arrays import isin, order_by
 from tracekit.checks.lock.events import SHARED, Locks
 from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.order.real_time import MAX_READING
+from tracekit.results import Violation
 
-SHOWN = 12
+MAX_HOLDINGS = 12
+"""The most holdings that a picture shows."""
 
 
-def holdings_around(locks: Locks, places: Sequence[int]) -> dict[str, Any] | None:
-    """The holdings of the lock around a violation, and its other events as moments; None where nothing puts them
-    in one order."""
+def lock_violation(
+    locks: Locks,
+    anomaly: str,
+    summary: str,
+    events: Iterable[tuple[int | np.integer[Any], str]],
+    facts: Mapping[str, Any],
+    rivals: Iterable[int | np.integer[Any]] = (),
+) -> Violation:
+    """`Timeline.violation` with the picture of the holdings."""
+    return locks.violation(
+        anomaly, summary, events, facts, rivals=rivals, draw=lambda at, _: holdings_around(locks, at)
+    )
+
+
+def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | None:
+    """The holdings around a violation, and its other events as instants; None if nothing orders them all."""
     readings = [locks.execution.derive(decided), locks.execution.derive(held)]
-    found = max(readings, key=lambda one: int(isin(places, one.all.at).sum()))
-    last = places[-1]
-    if found.time.clock:
-        reading, known = found.time.reading, found.time.known
-    else:  # the events of one process, such as the lock's server, are in order without a clock
+    holdings = max(readings, key=lambda one: int(isin(positions, one.all.at).sum()))
+    last = positions[-1]
+    if holdings.time.clock:
+        reading, known = holdings.time.reading, holdings.time.known
+    else:  # The events of one process, such as the lock's server, are ordered without a clock.
         reading, known = np.arange(len(locks.rows)), locks.process == locks.process[last]
-    if not len(found) or not known[list(places)].all():
+    if not len(holdings) or not known[list(positions)].all():
         return None
-    same = np.flatnonzero((found.all.lock == locks.lock[last]) & known[found.all.at])
-    if not found.time.clock and not known[found.ends.at[isin(found.ends.holding, same)]].all():
+    same = np.flatnonzero((holdings.all.lock == locks.lock[last]) & known[holdings.all.at])
+    if not holdings.time.clock and not known[holdings.ends.at[isin(holdings.ends.holding, same)]].all():
         return None
-    nearest = same[order_by(np.abs(reading[found.all.at[same]] - reading[last]))[:SHOWN]]
-    shown = [_holding(locks, found, reading, int(which), last) for which in nearest]
-    shown += [_moment(locks, at, int(reading[at]), at == last) for at in places if at not in found.all.at[nearest]]
+    nearest = same[order_by(np.abs(reading[holdings.all.at[same]] - reading[last]))[:MAX_HOLDINGS]]
+    shown = [_holding(locks, holdings, reading, int(which), last) for which in nearest]
+    shown += [
+        _instant(locks, at, int(reading[at]), at == last) for at in positions if at not in holdings.all.at[nearest]
+    ]
     shown.sort(key=lambda one: int(one["start"]))
+    total = len(same) + len(shown) - len(nearest)
     return {
-        "picture": "operations", "object": locks.lock_name(last), "wanted": None, "total": len(same) + len(shown) -
-        len(nearest), "operations": shown, "states": [],
-    }  # fmt: skip
+        "picture": "operations",
+        "object": locks.lock_name(last),
+        "wanted": None,
+        "total": total,
+        "operations": shown,
+        "states": [],
+    }
 
 
-def _holding(locks: Locks, found: Holdings, reading: NDArray[np.int64], which: int, last: int) -> dict[str, Any]:
-    at, token = int(found.all.at[which]), int(found.all.token[which])
-    ends = found.ends[(found.ends.holding == which) & (found.ends.renewed < 0)]
-    moments = np.where(ends.recorded, reading[ends.at], ends.early if found.time.clock else MAX_READING)
-    moments = moments[np.abs(moments) < MAX_READING]
-    verb = "shares" if found.mode[which] == SHARED else "holds"
+def _holding(locks: Locks, holdings: Holdings, reading: NDArray[np.int64], which: int, last: int) -> dict[str, Any]:
+    at, token = int(holdings.all.at[which]), int(holdings.all.token[which])
+    ends = holdings.ends[(holdings.ends.holding == which) & (holdings.ends.renewed < 0)]
+    times = np.where(ends.recorded, reading[ends.at], ends.early if holdings.time.clock else MAX_READING)
+    times = times[np.abs(times) < MAX_READING]
+    verb = "shares" if holdings.mode[which] == SHARED else "holds"
     return {
-        "client": found.holders(which)[0],
+        "client": holdings.holders(which)[0],
         "text": f"{verb} {locks.lock_name(at)}" + (f", token {token}" if token >= 0 else ""),
-        "event": locks.event(at), "start": int(reading[at]), "end": int(moments.min()) if len(moments) else
-        None, "point": None, "skipped": 0, "wrong": at == last,
+        "event": locks.event(at), "start": int(reading[at]), "end": int(times.min()) if len(times) else None,
+        "point": None, "skipped": 0, "wrong": at == last,
     }  # fmt: skip
 
 
-def _moment(locks: Locks, at: int, reading: int, wrong: bool) -> dict[str, Any]:
+def _instant(locks: Locks, at: int, reading: int, wrong: bool) -> dict[str, Any]:
     return {
         "client": locks.name(at), "text": locks.text(at), "event": locks.event(at), "start": reading, "end": reading,
         "point": None, "skipped": 0, "wrong": wrong,

@@ -1,4 +1,4 @@
-"""Locks that are given back, and whether it is their holder who does it."""
+"""Releases of locks, and whether the holder made them."""
 
 from __future__ import annotations
 
@@ -11,19 +11,20 @@ from tracekit.checks.lock.overlaps import granted_again, may_have_missed
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import Facts
 
-PAIRS = 5_000_000
-"""How many pairs of releases and holdings are compared at most; what would need more is not decided."""
+MAX_PAIRS = 5_000_000
+"""The most pairs of a release and a holding that are compared. Cases that would need more stay undecided."""
 
 
 @immutable
-class Returns(Facts):
-    """Where a lock is given back.
+class Releases(Facts):
+    """Events at which a lock is released.
 
     Attributes
     ----------
-    asked: where that was asked for, before `at`: the request of an operation; -1: not recorded.
-    who: by whom. holder: whose holding ended; -1: the event does not say.
-    holding: the number of the one that ended; -1: none that is known.
+    asked: the request, at or before `at`; -1 if it is not recorded.
+    who: who released it.
+    holder: whose holding ended; -1 if the event does not say.
+    holding: the number of the holding that ended; -1 if none is known.
     """
 
     asked: Int64
@@ -34,28 +35,28 @@ class Returns(Facts):
     holding: Int64
 
 
-def returns(holdings: Holdings) -> Returns:
-    """Events lock.release; where clients' operations are read, releases that were answered ok."""
+def returns(holdings: Holdings) -> Releases:
+    """The lock.release events or, if the holdings come from operations, the releases that succeeded."""
     locks, events = holdings.locks, holdings.events
     if holdings.given_back:
         events = events[locks.named("lock.release")[events.at]]
         by = locks.texts("lock.by", lambda name: locks.codes.get(name, -1))[events.at]
         holder = np.where(locks.present("lock.holder")[events.at], events.holder, -1)
         by = np.where(by >= 0, by, events.holder)
-        return Returns(events.at, events.at, events.lock, by, holder, events.token, events.holding)
+        return Releases(events.at, events.at, events.lock, by, holder, events.token, events.holding)
     calls = locks.calls[~locks.calls.gets & (locks.calls.done == YES)]
     by = np.argsort(events.at)
     which = by[np.searchsorted(events.at, np.where(calls.asked >= 0, calls.asked, calls.at), sorter=by)]
     nothing = np.full(len(calls), -1)
-    return Returns(calls.at, calls.asked, calls.lock, calls.process, nothing, nothing, events.holding[which])
+    return Releases(calls.at, calls.asked, calls.lock, calls.process, nothing, nothing, events.holding[which])
 
 
-def rightful(holdings: Holdings, given: Returns) -> tuple[Answers, Int64]:
-    """Whether each release was its holder's, or took the lock from nobody; and the holding that it ended instead."""
+def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]:
+    """Whether each release was by the holder or took the lock from nobody, and otherwise whose holding it ended."""
     answers, victim = np.full(len(given), YES), given.holding.copy()
     answers[(given.holder >= 0) & (given.holder != given.who)] = NO
     stray = np.flatnonzero((answers == YES) & (given.holding < 0) & ~_may_have(holdings, given))
-    few = max(1, PAIRS // max(1, len(holdings)))
+    few = max(1, MAX_PAIRS // max(1, len(holdings)))
     answers[stray[few:]] = MAYBE
     stray = stray[:few]
     case, which = given[stray].join(holdings.all, "lock")
@@ -63,7 +64,7 @@ def rightful(holdings: Holdings, given: Returns) -> tuple[Answers, Int64]:
     began = holdings.time.passed(holding.at, holding.at, np.maximum(release.asked, 0))
     began[release.asked < 0] = MAYBE
     had = np.minimum(began, YES - holdings.over(which, release.at))
-    had[~holding.sure | holdings.retold[which]] = MAYBE
+    had[~holding.sure | holdings.duplicated[which]] = MAYBE
     had[(had == YES) & granted_again(holdings, which, release.at, len(holdings))] = MAYBE
     had[(release.token >= 0) & (release.token == holding.token)] = YES
     mine = holding.holder == release.who
@@ -80,9 +81,8 @@ def rightful(holdings: Holdings, given: Returns) -> tuple[Answers, Int64]:
     return answers, victim
 
 
-def _may_have(holdings: Holdings, given: Returns) -> Bool:
-    """Which operations release what their client may have got since it last released it: not every request that
-    succeeded was answered."""
+def _may_have(holdings: Holdings, given: Releases) -> Bool:
+    """Which releases follow an acquire by the same client that may have succeeded, even without a response."""
     if holdings.given_back:
         return np.zeros(len(given), np.bool_)
     calls = holdings.locks.calls

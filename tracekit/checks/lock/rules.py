@@ -1,4 +1,4 @@
-"""The rules of locks, leases and fencing tokens; ``pages/lock.md`` has what they mean."""
+"""The rules of locks, leases and fencing tokens. ``tracekit/pages/lock.md`` explains them."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.checks.lock.events import EXCLUSIVE, EXTEND, Locks, acquires, releases
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_open
-from tracekit.checks.lock.returns import returns, rightful
+from tracekit.checks.lock.overlaps import UNORDERED, certain, overlaps, why_undecided
+from tracekit.checks.lock.picture import lock_violation
+from tracekit.checks.lock.returns import judge_releases, returns
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer
@@ -23,47 +25,49 @@ from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.trace.schema import Kind
 
 lock_rule = partial(rule, Locks)
+UNORDERED_GRANT = Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it and the grant before it")
 
 
 def occurs(*names: str) -> Callable[[Execution], bool]:
-    """Whether there are events of one of the names."""
+    """A test for whether a trace has events with one of these names."""
     return lambda execution: bool(execution.trace.names & set(names))
 
 
-def clocks(facts: Mapping[str, int]) -> str:
-    """What a violation adds that rests on clocks which are taken for one."""
+def skew_note(facts: Mapping[str, int]) -> str:
+    """The sentence to add to a violation that assumes a shared clock; empty if it does not."""
     skew = facts.get("excused_by_skew_ns")
     return f" If the clocks differ by {duration(skew)} or more, this may be no violation." if skew else ""
 
 
-# Who has a lock (Dijkstra 1965; Lamport 1978)
+# Who holds a lock (Dijkstra 1965; Lamport 1978)
 
 
 @lock_rule("lock.mutual-exclusion", "grant", applies=lambda e: occurs("lock.grant", "lock.keep")(e) or acquires(e))
 def mutual_exclusion(locks: Locks) -> Finding:
     """Lamport 1978, condition I: a process that was granted the resource releases it before another is granted it."""
     holdings = locks.execution.derive(decided)
-    found = locks.in_file_order(overlaps(holdings))
+    cases = locks.in_file_order(overlaps(holdings))
 
     def describe(case: int) -> Violation:
-        pair = [found.holding[case], found.other[case]]
+        pair = [cases.holding[case], cases.other[case]]
         (first, second), (one, two), tokens = holdings.all.at[pair], holdings.holders(*pair), holdings.all.token[pair]
         lock, ends, lasts = locks.lock_name(first), holdings.ended(pair[0]), holdings.lasts(pair[0], second)
         how = f": {one}'s lease had {duration(lasts)} left" if lasts else ", and nothing had ended that"
         if len(ends):
             released = locks.named("lock.release")[ends[0]]
             how = f" ({one} {'released it only at' if released else 'held it until'} {locks.event(ends[0])})"
-        skew = holdings.excuse(*pair)
-        return locks.violation(
-            "held-by-two", f"{lock} was granted to {two} while {one} still held it{how}.{clocks(skew)}",
+        skew, subject = holdings.excuse(*pair), locks.lock_name(first, unnamed="The lock")
+        return lock_violation(
+            locks,
+            "held-by-two", f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
             [(first, locks.begins(first)), (second, f"{locks.begins(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], "tokens": tokens[tokens >= 0], **skew},
             rivals=(first, second),
         )  # fmt: skip
 
     return every(
-        found, found.apart, describe, why_open(holdings, found, found.apart == MAYBE),
-        certain=certain(holdings, found), doubt=holdings.doubt, rests_on=holdings.rests_on,
+        cases, cases.apart, describe, why_undecided(holdings, cases, cases.apart == MAYBE),
+        certain=certain(holdings, cases), doubt=holdings.doubt, rests_on=holdings.rests_on,
         method=f"each grant against those after it, by {holdings.time.text}",
     )  # fmt: skip
 
@@ -73,10 +77,10 @@ def mutual_exclusion(locks: Locks) -> Finding:
     applies=lambda e: occurs("lock.release")(e) or releases(e),
 )  # fmt: skip
 def owner_release(locks: Locks) -> Finding:
-    """A lock is given back by its holder only."""
+    """Only its holder releases a lock."""
     holdings = locks.execution.derive(decided)
     given = locks.in_file_order(returns(holdings))
-    answers, victim = rightful(holdings, given)
+    answers, victim = judge_releases(holdings, given)
 
     def describe(case: int) -> Violation:
         at, asked, by, whose = int(given.at[case]), int(given.asked[case]), locks.names[given.who[case]], victim[case]
@@ -85,15 +89,15 @@ def owner_release(locks: Locks) -> Finding:
         releases = [(at, locks.text(at))]
         if asked != at:
             releases = [(asked, f"asks to release {lock}"), (at, f"is answered that it released {lock}")]
-        return locks.violation(
-            "released-by-other",
+        return lock_violation(
+            locks, "released-by-other",
             f"{by} released {lock} while {locks.names[holder]} held it. Only its holder may release a lock.",
             [*begins, *releases],
             facts={"lock": lock, "by": by, "holder": locks.names[holder]},
         )  # fmt: skip
 
     return every(
-        given, answers, describe, "it is not known whether somebody else held the lock then",
+        given, answers, describe, Statement(Why.AMBIGUOUS, "it is not known whether somebody else held the lock then"),
         certain=((given.token >= 0) | (given.holder != given.who)) & ~holdings.vague_ones[victim],
         doubt=holdings.doubt, rests_on=holdings.rests_on,
     )  # fmt: skip
@@ -104,7 +108,7 @@ def owner_release(locks: Locks) -> Finding:
 
 @immutable
 class _Extensions(Facts):
-    """Where a service extends a lease; `expired`: where it had recorded that this is over; -1: nowhere."""
+    """Lease extensions by a service. `expired` is where it had already recorded the lease's expiry, or -1."""
 
     lock: Int64
     holder: Int64
@@ -114,11 +118,11 @@ class _Extensions(Facts):
 
 def _extensions(holdings: Holdings) -> _Extensions:
     locks, events = holdings.locks, holdings.events
-    found = events[events.what == EXTEND]
-    extensions = _Extensions(found.at, found.lock, found.holder, found.token, np.full(len(found), -1))
+    extends = events[events.what == EXTEND]
+    extensions = _Extensions(extends.at, extends.lock, extends.holder, extends.token, np.full(len(extends), -1))
     expiries = events[locks.named("lock.expire")[events.at] & (events.token >= 0)]
     case, expiry = extensions.join(expiries, "lock", "holder", "token")
-    first, second = expiries.at[expiry], found.at[case]
+    first, second = expiries.at[expiry], extends.at[case]
     before = locks.execution.happens_before.precedes(locks.rows[first], locks.rows[second])
     extensions.expired[case[before]] = first[before]
     return extensions
@@ -126,33 +130,35 @@ def _extensions(holdings: Holdings) -> _Extensions:
 
 @lock_rule("lock.lease", "lease", applies=occurs("lock.acquire", "lock.extend"))
 def lease(locks: Locks) -> Finding:
-    """No two holders have a lease on a lock at the same moment, and none is extended that is over."""
+    """No two holders have a lease on a lock at the same time, and an expired lease is never extended."""
     holdings, extensions = locks.execution.derive(held), _extensions(locks.execution.derive(decided))
-    found = locks.in_file_order(overlaps(holdings))
-    # Clocks always leave something open: what may be an overlap is counted, and is no violation
-    possible = (found.apart == MAYBE) & (found.why == UNORDERED) & (holdings.time.clock != "")
-    found.apart[possible] = YES
+    cases = locks.in_file_order(overlaps(holdings))
+    # Clocks always leave some uncertainty. A possible overlap is counted, but is not a violation.
+    possible = (cases.apart == MAYBE) & (cases.why == UNORDERED) & (holdings.time.clock != "")
+    cases.apart[possible] = YES
     number = int(possible.sum())
 
     def extended(case: int) -> Violation:
         at, holder, token = extensions.at[case], locks.names[extensions.holder[case]], extensions.token[case]
         lock = locks.lock_name(at)
-        return locks.violation(
+        return lock_violation(
+            locks,
             "extended-after-expiry",
             f"{locks.name(at)} extended {holder}'s lease on {lock} (token {token}) after it had expired. "
             "A lease that is over cannot be extended.",
-            [(place, locks.text(place)) for place in (extensions.expired[case], at)],
+            [(position, locks.text(position)) for position in (extensions.expired[case], at)],
             facts={"lock": lock, "holder": holder, "token": token},
         )
 
     def overlap(case: int) -> Violation:
-        pair = [found.holding[case], found.other[case]]
+        pair = [cases.holding[case], cases.other[case]]
         (first, second), (one, two) = holdings.all.at[pair], holdings.holders(*pair)
         lock, ends, lasts = locks.lock_name(first), holdings.ended(pair[0])[:1], holdings.lasts(pair[0], second)
         left = f": by {one}'s clock its lease had at least {duration(lasts)} left" if lasts else ""
         skew = holdings.excuse(*pair)
-        return locks.violation(
-            "leases-overlap", f"{two} believed that it held {lock} while {one} still did{left}.{clocks(skew)}",
+        return lock_violation(
+            locks,
+            "leases-overlap", f"{two} believed that it held {lock} while {one} still did{left}.{skew_note(skew)}",
             [*((at, locks.text(at)) for at in (first, *ends)), (second, f"{locks.text(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], **skew, **({"overlap_ns": lasts} if lasts else {})},
             rivals=(first, second),
@@ -161,8 +167,8 @@ def lease(locks: Locks) -> Finding:
     return together(
         locks, "lease",
         every(extensions, answer(extensions.expired < 0), extended, certain=np.full(len(extensions), True)),
-        every(found, found.apart, overlap, why_open(holdings, found, found.apart == MAYBE),
-              certain=certain(holdings, found)),
+        every(cases, cases.apart, overlap, why_undecided(holdings, cases, cases.apart == MAYBE),
+              certain=certain(holdings, cases)),
         by_unit={"leases": len(holdings), "extensions": len(extensions)}, doubt=holdings.doubt,
         rests_on=(*holdings.rests_on, *_rates(holdings)), facts={"possible overlaps": number},
         remark=f"{count(number, 'lease')} may overlap within what the clocks leave open" if number else "",
@@ -170,13 +176,13 @@ def lease(locks: Locks) -> Finding:
     )  # fmt: skip
 
 
-def _rates(holdings: Holdings) -> tuple[str, ...]:
-    """What leases in true time suppose of clocks."""
+def _rates(holdings: Holdings) -> tuple[Statement, ...]:
+    """What measuring leases in true time assumes about clock rates."""
     drift = holdings.locks.trace.run.bounds.get("drift_ppm", 0)
     if holdings.time.clock != "true_time_ns":
         return ()
     wrong = f"clocks run wrong by at most {drift / 10_000:g} % (declared)"
-    return (f"leases: {wrong if drift else 'clocks run at the right rate (assumed)'}",)
+    return (Statement(Assumed.REAL_TIME, f"leases: {wrong if drift else 'clocks run at the right rate (assumed)'}"),)
 
 
 # Numbers that only grow
@@ -184,11 +190,11 @@ def _rates(holdings: Holdings) -> tuple[str, ...]:
 
 @immutable
 class _Numbered(Facts):
-    """Grants or writes of one lock with their numbers (fencing tokens, timestamps), in the order in which they came.
+    """Grants or writes with their numbers (fencing tokens or timestamps), in order of arrival.
 
     Attributes
     ----------
-    sequence: which of them have to grow together.
+    sequence: a code for the facts whose numbers must grow together.
     """
 
     sequence: Int64
@@ -196,28 +202,27 @@ class _Numbered(Facts):
     number: Int64
 
 
-def _largest(found: _Numbered) -> Int64:
-    """Of each sequence, the first that had the largest number so far. found: sequence after sequence. O(n log n)."""
-    rank = factorize(found.number)[1]
-    top = np.maximum.accumulate(factorize(found.sequence)[1] * (len(found) + 1) + rank)
-    return np.maximum.accumulate(np.where(np.diff(top, prepend=-1) > 0, np.arange(len(found)), 0))
+def _largest(numbered: _Numbered) -> Int64:
+    """For each fact, the first row of its sequence with the largest number so far. O(n log n)."""
+    rank = factorize(numbered.number)[1]
+    top = np.maximum.accumulate(factorize(numbered.sequence)[1] * (len(numbered) + 1) + rank)
+    return np.maximum.accumulate(np.where(np.diff(top, prepend=-1) > 0, np.arange(len(numbered)), 0))
 
 
-def _numbered(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Answers]:
-    """Exclusive grants with their numbers; for each the one before that has the largest; and whether its own is larger.
-    Readers may share a number, and enter in any order."""
-    locks, all = (
-        holdings.locks,
-        holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]],
-    )
-    found = _Numbered(all.at, all.lock, all.holder, locks.numbers(name)[all.at])
-    found = found[found.number >= 0]
-    top, time = _largest(found), holdings.time
-    answers = np.where(found.number[top] <= found.number, YES, NO)
-    answers[(answers == NO) & ~time.before(found.at[top], found.at)] = MAYBE
-    loose = 1 + np.flatnonzero((np.diff(found.sequence) == 0) & ~time.before(found.at[:-1], found.at[1:]))
+def _number_grants(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Answers]:
+    """The exclusive grants with numbers, the largest one up to each, and whether each is at least that large.
+
+    Readers are left out, because they may share a number and enter in any order.
+    """
+    exclusive = holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]]
+    numbered = _Numbered(exclusive.at, exclusive.lock, exclusive.holder, holdings.locks.numbers(name)[exclusive.at])
+    numbered = numbered[numbered.number >= 0]
+    top, time = _largest(numbered), holdings.time
+    answers = np.where(numbered.number[top] <= numbered.number, YES, NO)
+    answers[(answers == NO) & ~time.before(numbered.at[top], numbered.at)] = MAYBE
+    loose = 1 + np.flatnonzero((np.diff(numbered.sequence) == 0) & ~time.before(numbered.at[:-1], numbered.at[1:]))
     answers[loose] = np.minimum(answers[loose], MAYBE)
-    return found, top, answers
+    return numbered, top, answers
 
 
 @lock_rule(
@@ -227,26 +232,33 @@ def _numbered(holdings: Holdings, name: str) -> tuple[_Numbered, Int64, Answers]
 def timestamp_order(locks: Locks) -> Finding:
     """Lamport 1978, condition II: requests are granted in the order in which they were made."""
     holdings = locks.execution.derive(decided)
-    grants, top, answers = _numbered(holdings, "lock.timestamp")
+    grants, top, answers = _number_grants(holdings, "lock.timestamp")
 
     def describe(case: int) -> Violation:
         pair = grants[[top[case], case]]
         (one, two), lock = (locks.names[holder] for holder in pair.holder), locks.lock_name(pair.at[0])
         skew = holdings.time.excuse((pair.at[0], pair.at[1]))
-        return locks.violation(
+        return lock_violation(
+            locks,
             "granted-out-of-order",
             f"{one} was granted {lock} with timestamp {pair.number[0]} before {two} with timestamp {pair.number[1]}. "
-            f"Earlier timestamps come first.{clocks(skew)}",
+            f"Earlier timestamps come first.{skew_note(skew)}",
             [(at, locks.text(at)) for at in pair.at],
             facts={"lock": lock, "holders": [one, two], "timestamps": pair.number, **skew},
         )
 
     without = int(holdings.all.begun[holdings.mode == EXCLUSIVE].sum()) - len(grants)
     return every(
-        grants, answers, describe, "neither messages nor a clock order it and the grant before it",
-        certain=np.full(len(grants), True), doubt=holdings.doubt, rests_on=(f"lock order: {holdings.time.text}",),
-        reasons=(f"{count(without, 'grant')} without lock.timestamp",) * (without > 0 and len(grants) > 0),
-    )  # fmt: skip
+        grants,
+        answers,
+        describe,
+        UNORDERED_GRANT,
+        certain=np.full(len(grants), True),
+        doubt=holdings.doubt,
+        rests_on=(holdings.order,),
+        reasons=(Statement(Why.FIELD_MISSING, f"{count(without, 'grant')} without lock.timestamp"),)
+        * (without > 0 and len(grants) > 0),
+    )
 
 
 @lock_rule(
@@ -256,46 +268,68 @@ def timestamp_order(locks: Locks) -> Finding:
 def fencing(locks: Locks) -> Finding:
     """Kleppmann 2016: tokens increase with every grant, and a resource rejects writes with older ones."""
     holdings, accepted = locks.execution.derive(decided), _writes(locks)
-    grants, top, larger = _numbered(holdings, "lock.token")
+    grants, top, larger = _number_grants(holdings, "lock.token")
     writes = accepted[(accepted.number >= 0) & ~locks.unnamed[accepted.at]]
     newest, without = _largest(writes), accepted[accepted.number < 0]
     if NO in larger:
-        larger[larger == MAYBE] = YES  # it is violated, whatever the order of the others
+        larger[larger == MAYBE] = YES  # The rule is violated whatever the order of the others.
 
     def describe(anomaly: str, summary: str, pair: _Numbered) -> Violation:
         lock, (one, two) = locks.lock_name(pair.at[1]), (locks.names[holder] for holder in pair.holder)
         (high, low), skew = pair.number, holdings.time.excuse((pair.at[0], pair.at[1]))
-        return locks.violation(
-            anomaly, summary.format(who=locks.name(pair.at[1]), lock=lock, one=one, two=two, low=low, high=high)
-            + clocks(skew), [(at, locks.text(at)) for at in pair.at],
+        who, subject = locks.name(pair.at[1]), locks.lock_name(pair.at[1], unnamed="The lock")
+        text = summary.format(who=who, lock=lock, subject=subject, one=one, two=two, low=low, high=high)
+        return lock_violation(
+            locks, anomaly, text + skew_note(skew), [(at, locks.text(at)) for at in pair.at],
             facts={"lock": lock, "token": low, "before": high, **skew},
             rivals=pair.at if low == high else (),
         )  # fmt: skip
 
     twice = "{one} and {two} were both granted {lock} with token {low}. Every grant needs a token of its own."
-    smaller = "{lock} was granted with token {low} after token {high}. Every grant needs a larger token."
+    smaller = "{subject} was granted with token {low} after token {high}. Every grant needs a larger token."
     older = (
         "{who} accepted a write with token {low} for {lock} after one with token {high}. It must refuse older tokens."
     )
     return together(
-        locks, "token",
-        one("holder", per=["sequence", "number"], of=grants, certain=np.full(len(grants), True), examined=0,
-            describe=lambda alike: describe("token-given-twice", twice, first_difference(alike, "holder")[1])),
-        every(grants, larger, lambda case: describe("token-not-larger", smaller, grants[[top[case], case]]),
-              "neither messages nor a clock order it and the grant before it", certain=np.full(len(grants), True)),
-        every(writes, answer(writes.number >= writes.number[newest]),
-              lambda case: describe("older-token-accepted", older, writes[[newest[case], case]]),
-              certain=np.full(len(writes), True)),
+        locks,
+        "token",
+        one(
+            "holder",
+            per=["sequence", "number"],
+            of=grants,
+            certain=np.full(len(grants), True),
+            examined=0,
+            describe=lambda alike: describe("token-given-twice", twice, first_difference(alike, "holder")[1]),
+        ),
+        every(
+            grants,
+            larger,
+            lambda case: describe("token-not-larger", smaller, grants[[top[case], case]]),
+            UNORDERED_GRANT,
+            certain=np.full(len(grants), True),
+        ),
+        every(
+            writes,
+            answer(writes.number >= writes.number[newest]),
+            lambda case: describe("older-token-accepted", older, writes[[newest[case], case]]),
+            certain=np.full(len(writes), True),
+        ),
         by_unit={"accepted writes": len(writes), "grants with tokens": len(grants)},
-        reasons=tuple(f"{count(len(without), 'accepted write')} without lock.token (first: {locks.event(at)})"
-                      for at in without.at[:1] if len(writes)),
+        reasons=tuple(
+            Statement(
+                Why.FIELD_MISSING,
+                f"{count(len(without), 'accepted write')} without lock.token (first: {locks.event(at)})",
+            )
+            for at in without.at[:1]
+            if len(writes)
+        ),
         doubt=holdings.doubt or locks.doubt(accepted.at[locks.unnamed[accepted.at]]),
-        rests_on=(f"lock order: {holdings.time.text}",) * (len(grants) > 0),
-    )  # fmt: skip
+        rests_on=(holdings.order,) * (len(grants) > 0),
+    )
 
 
 def _writes(locks: Locks) -> _Numbered:
-    """Writes that resources accept, for each resource and lock in its own order."""
+    """The writes that resources accept, in order for each resource and lock."""
     at = np.flatnonzero(locks.named("lock.accept") & ~locks.kind(Kind.FAULT))
     writes = _Numbered(at, locks.lock[at], locks.process[at], locks.token[at])
     writes = replace(writes, sequence=writes.codes("holder", "sequence"), holder=locks.holder[at])
