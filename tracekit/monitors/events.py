@@ -1,4 +1,4 @@
-"""Events as a monitor sees them: chosen by patterns, with their fields as Python values."""
+"""Events as a monitor sees them: selected by patterns, with their fields as Python values."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ from tracekit.trace.trace import Trace
 
 
 class NotRecorded(AttributeError):
-    """A monitor needs a field that an event lacks. Its verdict is unknown."""
+    """A monitor needs a field that an event lacks, so its verdict is unknown."""
 
 
 @dataclass(frozen=True)
 class Pattern:
-    """Which events are meant.
+    """Selects events by name and by field values.
 
     Attributes
     ----------
-    names: names or globs, of which one must match; an operation is also named by its `f`. Empty: any event.
-    where: the values of fields; ``...``: any recorded value; None: not recorded.
+    names: names or globs, one of which must match. An operation also matches by its `f`. Empty matches any event.
+    where: required field values. ``...`` matches any recorded value, and None matches an absent one.
     """
 
     names: tuple[str, ...]
@@ -47,21 +47,21 @@ class Pattern:
 
     def named(self, trace: Trace) -> Bool:
         """Shape (n,): the rows that have one of the names."""
-        found = np.full(len(trace), not self.names)
+        matches = np.full(len(trace), not self.names)
         for column in (trace.get("name"), trace.get("f")):
             if column is not None and column.texts is not None:
                 fits = [any(text == n or fnmatchcase(text, n) for n in self.names) for text in texts_of(column)]
-                found |= np.array([*fits, False])[column.values] & column.present
-        return found
+                matches |= np.array([*fits, False])[column.values] & column.present
+        return matches
 
 
 class Table:
-    """The events that have the names of some patterns. A column becomes Python values when it is first read.
+    """The events whose names match some patterns. A column is converted to Python values when it is first read.
 
     Attributes
     ----------
     first, last: shape (k,): the rows at which each event begins and ends. They differ for operations.
-    kind: shape (k,): `Kind`; of an operation, how it ended.
+    kind: shape (k,): each event's `Kind`; for an operation, how it ended.
     """
 
     def __init__(self, execution: Execution, patterns: Sequence[Pattern]) -> None:
@@ -77,16 +77,16 @@ class Table:
         self._columns: dict[str, list[Any]] = {}
 
     def matching(self, pattern: Pattern) -> list[int]:
-        """The numbers of the events that fit one of the table's patterns."""
+        """The numbers of the events that match a pattern, which must be one of the table's."""
         named = pattern.named(self.trace)
-        found: list[int] = np.flatnonzero(named[self.first] | named[self.last]).tolist()
+        numbers: list[int] = np.flatnonzero(named[self.first] | named[self.last]).tolist()
         for field, wanted in pattern.where.items():
             values, wanted = self.column(field), frozen(wanted)
-            found = [i for i in found if (values[i] is not None if wanted is ... else values[i] == wanted)]
-        return found
+            numbers = [i for i in numbers if (values[i] is not None if wanted is ... else values[i] == wanted)]
+        return numbers
 
     def events(self, numbers: Sequence[int]) -> list[Event]:
-        """Some of the events, in an order that respects happens-before."""
+        """The events with these numbers, in an order that respects happens-before."""
         order, index = self.execution.happens_before, self.execution.program_order.index
         by_row = dict(zip(self.first[list(numbers)].tolist(), numbers, strict=True))
         first = order.linearized(list(by_row))
@@ -121,7 +121,7 @@ class Table:
         return values
 
     def _full_name(self, field: str) -> str:
-        """``raft.term`` for ``term``."""
+        """Expands a short field name: ``raft.term`` for ``term``."""
         names = [
             name
             for name, column in self.trace.columns.items()
@@ -155,11 +155,12 @@ class Event:
     """One recorded event, or one operation from its invocation to its completion.
 
     Its fields are attributes: ``event.process``, ``event.name``, ``event.kind``, and ``event.term``, which is short for
-    ``event["raft.term"]``. To read a field that is not recorded makes the verdict unknown; `get` does not. An operation
-    has an ``argument`` and an ``answer``; its kind is ok, fail or info. ``str(event)`` is its name: ``n1:40``.
+        ``event["raft.term"]``. Reading a field that is not recorded makes the verdict unknown, unless you use `get`. An
+        operation has an ``argument`` and an ``answer``, and its kind is ok, fail or info. ``str(event)`` is the event's
+        name, such as ``n1:40``.
     """
 
-    # All names without an underscore belong to the user's fields.
+    # Every name without an underscore is left free for the user's fields.
     __slots__ = ("_end", "_number", "_process", "_receive", "_start", "_table")
 
     def __init__(self, table: Table, number: int, process: int, start: int, end: int, receive: int) -> None:
@@ -180,7 +181,7 @@ class Event:
 
     def __getitem__(self, field: str) -> Any:
         value = self._table.column(field)[self._number]
-        if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):  # nil is a value
+        if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):  # nil is a value.
             recorded = {name.rpartition(".")[2]: name for name in self._table.trace.fields(rows_of(self)[1])}
             near = "".join(f" ({recorded[name]} is)" for name in nearest(field, recorded, 1))
             raise NotRecorded(f"{field} is not recorded at {self}{near}")
@@ -209,7 +210,7 @@ def is_operation(event: Event) -> bool:
 
 
 def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, list[int]]:
-    """The events that fit some patterns, each with the numbers of these, in an order that respects happens-before."""
+    """Maps each event that matches a pattern to the numbers of its patterns, in an order that respects causality."""
     table = Table(execution, patterns)
     fitting: dict[int, list[int]] = {}
     for which, pattern in enumerate(patterns):
@@ -219,7 +220,7 @@ def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, lis
 
 
 def partition(events: Sequence[Event], per: str | Sequence[str]) -> dict[str, list[Event]]:
-    """The events that agree in some fields, by a label such as ``term 4``. Raises `NotRecorded`."""
+    """Groups events by these fields, under labels such as ``term 4``. Raises `NotRecorded`."""
     fields = [per] if isinstance(per, str) else per
     parts: dict[tuple[Hashable, ...], list[Event]] = {}
     for event in events:

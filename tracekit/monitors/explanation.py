@@ -1,4 +1,4 @@
-"""What a monitor found, in words: a broken rule, or the longest explained prefix and the states possible behind it."""
+"""Describes what a monitor found: a broken rule, or the longest explained prefix and the states after it."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
+from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.monitors.events import Event, rows_of
@@ -15,25 +16,25 @@ from tracekit.monitors.search import Refusal, Search, Trail
 from tracekit.results import Edge, Violation
 from tracekit.rules.witness import violation
 
-EVENTS, STATES, MEMBERS, CHARACTERS = 6, 4, 6, 80
-"""How much is shown: the last events of a prefix; states; the last members of a collection; of any other value."""
+MAX_EVENTS, MAX_STATES, MAX_MEMBERS, MAX_CHARACTERS = 6, 4, 6, 80
+"""How much is shown: the last events of a prefix, states, the last members of a collection, and characters."""
 
 
 def describe_broken(execution: Execution, statement: str, broken: Broken) -> Violation:
-    """The user's reason, then the rule as the user states it."""
+    """The user's reason, followed by the user's statement of the rule."""
     summary = " ".join(map(_sentence, filter(None, (broken.reason, statement))))
     return violation(execution, "rule-broken", summary, _rows(execution, broken.events), facts={})
 
 
 def describe_dead_end(execution: Execution, part: str, search: Search) -> Violation:
-    """The first event that cannot follow a longest explained prefix. part: whose events these are, if not the run's."""
-    number, cut = next(iter(search.refusals))  # what was tried first is closest to the recorded order
+    """Describes the first event that cannot follow a longest explained prefix. `part` labels the group of events."""
+    number, cut = next(iter(search.refusals))  # The first one tried is closest to the recorded order.
     event = search.schedule.events[number]
-    # The state in which the action came furthest has the reason that a person would give.
+    # The state in which the action got furthest has the most natural reason.
     refusals = sorted(search.refusals[number, cut], key=lambda refusal: -refusal.progress)
     steps = _steps((refusals[0].trail, event))
-    rows = _rows(execution, [event for event, _ in steps[-EVENTS:]])
-    for at, (_, hidden) in enumerate(steps[-EVENTS:]):
+    rows = _rows(execution, [event for event, _ in steps[-MAX_EVENTS:]])
+    for at, (_, hidden) in enumerate(steps[-MAX_EVENTS:]):
         if hidden:
             taken = [action if times == 1 else f"{times} × {action}" for action, times in Counter(hidden).items()]
             rows[at] = (rows[at][0], f"{rows[at][1]} (hidden before it: {', '.join(taken)})")
@@ -44,15 +45,16 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
         "explained": search.longest,
         "prefix_ends": list({done.process: str(done) for done, _ in steps[:-1]}.values()),
         "states_total": len(refusals),
-        "states": [{n: _show(value) for n, value in vars(r.state).items()} for r in refusals[:STATES]],
+        "states": [{n: _show(value) for n, value in vars(r.state).items()} for r in refusals[:MAX_STATES]],
     }
-    found = violation(execution, "no-behaviour", summary, rows, facts=facts, ties=(), moment=_table(event, refusals))
-    before = found.events[-2:][0].event
-    return replace(found, edges=tuple(Edge(before, str(event), text) for text in _states(event, refusals)))
+    dead_end = violation(execution, "no-behaviour", summary, rows, facts=facts, ties=(), moment=_table(event, refusals))
+    before = dead_end.events[-2:][0].event
+    argument = (Statement(Link.ARGUMENT, sentence) for sentence in _states(event, refusals))
+    return replace(dead_end, edges=tuple(Edge(before, str(event), sentence) for sentence in argument))
 
 
 def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
-    """The events of a behaviour that ends with one, each with the hidden actions right before it."""
+    """The events of a behaviour that ends in an event, each with the hidden actions just before it."""
     steps: list[tuple[Event, list[str]]] = []
     while trail:
         trail, step = trail
@@ -64,23 +66,23 @@ def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
 
 
 def _states(event: Event, refusals: Sequence[Refusal]) -> list[str]:
-    """Sentences: what all possible states share, then how each differs and why the event cannot follow it."""
+    """Sentences that say what all possible states share, how each differs, and why the event cannot follow it."""
     first = vars(refusals[0].state)
     differing = [name for name in first if any(vars(r.state)[name] != first[name] for r in refusals)]
     lines = [f"{count(len(refusals), 'state')} {'are' if differing else 'is'} possible before {event}."]
     lines += [f"{name} = {_show(value)}." for name, value in first.items() if name not in differing]
     one_reason = len({refusal.reason for refusal in refusals}) == 1
-    for at, refusal in enumerate(refusals[:STATES] if differing else ()):
+    for at, refusal in enumerate(refusals[:MAX_STATES] if differing else ()):
         values = "; ".join(f"{name} = {_show(vars(refusal.state)[name])}" for name in differing)
         why = "" if one_reason else f": then {refusal.reason.rstrip('.')}"
         lines.append(f"{'Or' if at else 'Either'} {values}{why}.")
-    return lines + [f"{len(refusals) - STATES:,} more not shown."] * (len(refusals) > STATES)
+    return lines + [f"{len(refusals) - MAX_STATES:,} more not shown."] * (len(refusals) > MAX_STATES)
 
 
 def _table(event: Event, refusals: Sequence[Refusal]) -> dict[str, Any]:
     """The picture for the report: a column for each possible state, a row for each variable."""
     rows: dict[str, dict[str, Any]] = {}
-    columns = {f"state {number}": refusal for number, refusal in enumerate(refusals[:STATES], 1)}
+    columns = {f"state {number}": refusal for number, refusal in enumerate(refusals[:MAX_STATES], 1)}
     for column, refusal in columns.items():
         texts = {name: _show(value) for name, value in vars(refusal.state).items()} | {"why not": refusal.reason}
         for row, text in texts.items():
@@ -97,11 +99,11 @@ def _show(value: Any) -> str:
     if type(value) is tuple:
         return f"[{_members(list(map(_show, value)))}]"
     text = value if isinstance(value, str) and value.isidentifier() else repr(value)
-    return text if len(text) <= CHARACTERS else f"{text[:CHARACTERS]}..."
+    return text if len(text) <= MAX_CHARACTERS else f"{text[:MAX_CHARACTERS]}..."
 
 
 def _members(texts: Sequence[str]) -> str:
-    left_out = len(texts) - MEMBERS
+    left_out = len(texts) - MAX_MEMBERS
     return ", ".join([f"({left_out:,} more)", *texts[left_out:]] if left_out > 2 else texts)
 
 

@@ -1,4 +1,4 @@
-"""The monitors that a caller names, as checks: ``file.py``, ``file.py:NAME``, or the objects themselves."""
+"""Turns the monitors that a caller names into checks: ``file.py``, ``file.py:NAME``, or the objects themselves."""
 
 from __future__ import annotations
 
@@ -38,12 +38,12 @@ def load(sources: Sequence[MonitorSource]) -> dict[str, Check]:
             name = "monitor." + re.sub(r"_|(?<=[a-z0-9])(?=[A-Z])", "-", own.strip("_")).lower()
             if found.setdefault(name, monitor) is not monitor:
                 raise _unusable("two monitors have the same name", name, own, "a name of its own for each")
-    # A monitor that no event fits is unknown: a mistyped name must not pass.
+    # A monitor that matches no event is unknown, so that a mistyped name cannot pass.
     return {n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True) for n, m in found.items()}
 
 
 def is_monitor(value: object) -> TypeGuard[Monitor]:
-    """Whether something is a rule, or a specification."""
+    """Whether a value is a rule or a specification."""
     return isinstance(value, Rule) or (
         isinstance(value, type) and issubclass(value, Specification) and value is not Specification
     )

@@ -1,4 +1,4 @@
-"""A user's safety rule: a function from events to what is wrong with them."""
+"""A user's safety rule: a function from events to their violations."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class Broken:
     Parameters
     ----------
     reason: who did what, in your words.
-    events: those that show it. The rule is broken at the last one.
-    certain: no missing event could explain it, so it stands even if the recording has gaps.
+    events: the events that show it. The rule is broken at the last one.
+    certain: no missing event could explain it, so it is reported even if the recording has gaps.
     """
 
     def __init__(self, reason: str, *events: Event, certain: bool = False) -> None:
@@ -31,7 +31,7 @@ RuleFunction = Callable[[list[Event]], Iterable[Broken]]
 
 @dataclass(frozen=True, eq=False)
 class Rule:
-    """What `rule` makes of a function."""
+    """A function decorated with `rule`."""
 
     function: RuleFunction
     pattern: Pattern
@@ -39,20 +39,20 @@ class Rule:
 
 
 def rule(*names: str, per: str | Sequence[str] = (), **where: Any) -> Callable[[RuleFunction], Rule]:
-    """Makes a rule of a function that takes a list of events and yields `Broken`. Its docstring states the rule.
+    """Turns a function that takes a list of events and yields `Broken` into a rule. Its docstring states the rule.
 
-    The events come in an order in which they may have happened. Only `Event.precedes` tells what is certain.
+    The events arrive in one order in which they may have happened. Only `Event.precedes` tells what is certain.
 
     Parameters
     ----------
-    names: the names of the events, or globs; none: all events.
-    per: a field, or several: the function is called once for each value, with the events that have it.
-    where: values that fields must have, as in ``kind="send"``; ``...``: any value; None: not recorded.
+    names: the names of the events, or globs. Without any, all events match.
+    per: one or more fields. The function is called once for each value, with the events that have it.
+    where: required field values, such as ``kind="send"``. ``...`` matches any value, and None an absent one.
     """
     pattern = Pattern(names, where)
 
     def declare(function: RuleFunction) -> Rule:
-        if not inspect.isgeneratorfunction(inspect.unwrap(function)):  # else `return False` might pass for silence
+        if not inspect.isgeneratorfunction(inspect.unwrap(function)):  # Otherwise `return False` could pass.
             raise TypeError(f'{function.__name__} must yield its violations: yield Broken("why", event)')
         return Rule(function, pattern, per)
 

@@ -13,27 +13,27 @@ from tracekit.rules.real_time import RealTime
 from tracekit.rules.timeline import Timeline
 
 Window = tuple[float, float]
-"""The earliest and the latest moment at which an event may have taken effect, both included."""
+"""The earliest and the latest time at which an event may have taken effect, inclusive."""
 ANY_TIME: Window = (-inf, inf)
 
 Cut = tuple[int, ...]
-"""How far a run has come: the next event of every chain that has one, ascending."""
+"""How far a run has progressed: the next event of every unfinished chain, in ascending order."""
 
 
 def recorded_windows(execution: Execution, events: Sequence[Event]) -> tuple[dict[Event, Window], str]:
-    """Each event's window by the best clock of the recording, and what that assumes."""
+    """Each event's window by the recording's best clock, and a description of that clock."""
     timeline = execution.derive(Timeline)
     at = timeline.positions[np.array([rows_of(event) for event in events], np.int64)]
     time = RealTime(timeline, at.ravel(), in_file_order=all(map(is_operation, events)))
-    found = time.moments(at)
-    if found is None:
+    times = time.moments(at)
+    if times is None:
         return dict.fromkeys(events, ANY_TIME), "happens-before only"
-    moments, skew = found
+    moments, skew = times
     return {e: (start, end + skew) for e, (start, end) in zip(events, moments.tolist(), strict=True)}, time.text
 
 
 class Schedule:
-    """Events in chains, each of which is totally ordered: one a process, and more if its operations overlap.
+    """Events in totally ordered chains: one per process, or more if its operations overlap.
 
     Parameters
     ----------
@@ -41,8 +41,8 @@ class Schedule:
 
     Attributes
     ----------
-    events: by the ends of their windows, which is the order to try first. An event's number is its place here.
-    certain: how many took effect for certain. The others follow them: operations that were never answered.
+    events: sorted by the ends of their windows, which is the order to try first. An event's number is its index here.
+    certain: how many events certainly took effect. The rest, operations without a response, come after them.
     start: the cut before all events.
     """
 
@@ -66,33 +66,33 @@ class Schedule:
         self.start: Cut = tuple(sorted(head for own in heads.values() for head in own))
 
     def due(self, cut: Cut) -> list[int]:
-        """The events that may be next as far as the windows say. O(chains)."""
+        """The events that the windows allow to come next. O(chains)."""
         deadline = min(map(self._deadline.__getitem__, cut))
         return [number for number in cut if self._earliest[number] <= deadline]
 
     def ready(self, cut: Cut, number: int) -> bool:
-        """Whether all that happens before an event is done. O(chains)."""
+        """Whether everything that happens before an event is done. O(chains)."""
         event = self.events[number]
         return not any(self.events[other].precedes(event) for other in cut)
 
     def after(self, cut: Cut, number: int) -> Cut:
-        """The cut behind one more event."""
+        """The cut after one more event."""
         at = cut.index(number)
         return tuple(sorted(cut[:at] + cut[at + 1 :] + self._next[number]))
 
     def finished(self, cut: Cut) -> bool:
-        """Whether all events are done that certainly took effect."""
+        """Whether all events that certainly took effect are done."""
         return not cut or cut[0] >= self.certain
 
     def order(self) -> tuple[list[Event], Event | None]:
-        """One possible order, earliest first; and the event at which it ends early, if the windows allow none."""
-        found: list[Event] = []
+        """One possible order, earliest first. If the windows allow none, also the event at which it gets stuck."""
+        ordered: list[Event] = []
         cut = self.start
         while cut:
             due = sorted(self.due(cut), key=self._earliest.__getitem__)
             number = next((number for number in due if self.ready(cut, number)), None)
             if number is None:
-                return found, self.events[min(cut, key=self._deadline.__getitem__)]
-            found.append(self.events[number])
+                return ordered, self.events[min(cut, key=self._deadline.__getitem__)]
+            ordered.append(self.events[number])
             cut = self.after(cut, number)
-        return found, None
+        return ordered, None

@@ -1,8 +1,8 @@
 """Trace validation: the search for a behaviour of a specification that explains the recorded events.
 
-The problem is that of Cirstea, Kuppe, Loillier & Merz 2024. A configuration is a cut of the run with a state. The
-search goes depth first through events, so a correct run costs about one action an event. Between two events it goes
-breadth first through hidden actions, so it assumes as few as it can. No configuration is visited twice (Lowe 2017).
+The problem is that of Cirstea, Kuppe, Loillier & Merz 2024. A configuration is a cut of the run together with a state.
+The search is depth-first over events, so a correct run costs about one action per event. Between two events it is
+breadth-first over hidden actions, so it assumes as few as it can. No configuration is visited twice (Lowe 2017).
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ from tracekit.monitors.events import Event
 from tracekit.monitors.schedule import Cut, Schedule
 from tracekit.monitors.specification import Disabled, Specification
 
-CALL, CHAIN = 150, 5
-"""Steps of the budget for calling an action and for each state that it gives; for looking at one chain of a cut."""
+STEPS_PER_CALL, STEPS_PER_CHAIN = 150, 5
+"""Budget steps for calling an action or receiving one of its states, and for examining one chain of a cut."""
 HIDDEN = -1
-"""In place of an event's number: the hidden actions."""
+"""In place of an event's number: the move that takes hidden actions."""
 
 Action = Callable[..., Any]
 Trail = tuple["Trail", Event | str] | None
-"""A behaviour, linked backwards: events, and the names of hidden actions."""
+"""A behaviour as a list linked backwards, of events and names of hidden actions."""
 
 
 class Refusal(NamedTuple):
-    """Why an event is not possible in a state. progress: how many lines into its action that turned out."""
+    """Why an event is impossible in a state. `progress` is how many lines into its action that became clear."""
 
     progress: float
     reason: str
@@ -42,19 +42,19 @@ class Refusal(NamedTuple):
 
 @dataclass
 class Level:
-    """The configurations behind a number of events: those reached, and the moves from them that are yet to be tried."""
+    """The configurations reached after a given number of events, and their untried moves."""
 
     seen: set[tuple[Cut, Specification]] = field(default_factory=set)
     moves: deque[tuple[int, Cut, Specification, Trail]] = field(default_factory=deque)
 
 
 class Search:
-    """One search. Exponential in the number of concurrent events at worst, times the states possible at a cut.
+    """One search. At worst it is exponential in the number of concurrent events, times the states per cut.
 
     Attributes
     ----------
-    longest: how many events the longest explained prefix has, not counting operations without an answer.
-    refusals: for each event that may follow such a prefix, and its cut: why it does not, state by state.
+    longest: the length of the longest explained prefix, not counting operations without a response.
+    refusals: for each event that could follow such a prefix, and its cut, why it does not in each state.
     compared: for each field that `Specification.recorded` named, whether any event had it.
     """
 
@@ -80,7 +80,7 @@ class Search:
                 depth -= 1
             number, cut, state, trail = self._levels[depth].moves.popleft()
             self._waiting -= 1
-            self.budget.take(CHAIN * len(cut))
+            self.budget.take(STEPS_PER_CHAIN * len(cut))
             if number == HIDDEN:
                 self._take_hidden(depth, cut, state, trail)
             elif self.schedule.ready(cut, number) and (states := self._take(depth, number, cut, state, trail)):
@@ -88,7 +88,7 @@ class Search:
                 if self.schedule.finished(cut):
                     return True
                 if number < self.schedule.certain:
-                    if not self._waiting:  # nothing can lead here again
+                    if not self._waiting:  # Nothing can lead here again.
                         del self._levels[depth]
                     depth += 1
                 for state in reversed(states):
@@ -96,7 +96,7 @@ class Search:
         return False if self.budget.left > 0 else None
 
     def _reach(self, depth: int, cut: Cut, state: Specification, trail: Trail) -> None:
-        """Notes the moves from a configuration: events that certainly happened first, what may have happened last."""
+        """Queues the moves from a configuration: events that certainly happened first, uncertain moves last."""
         level = self._levels.get(depth) or self._levels.setdefault(depth, Level())
         known = len(level.seen)
         level.seen.add((cut, state))
@@ -106,7 +106,7 @@ class Search:
             self.longest, self.refusals = depth, {}
         moves = self.schedule.due(cut) + [HIDDEN] * bool(state._hidden_actions)
         self._waiting += len(moves)
-        self.budget.take(CHAIN * len(cut))
+        self.budget.take(STEPS_PER_CHAIN * len(cut))
         for number in reversed(moves):
             add = level.moves.appendleft if 0 <= number < self.schedule.certain else level.moves.append
             add((number, cut, state, trail))
@@ -142,31 +142,31 @@ class Search:
         return states
 
     def _states(self, action: Action, state: Specification, *event: Event) -> Iterator[Specification]:
-        """What an action returns or yields, for as long as the budget lasts."""
-        self.budget.take(CALL)
+        """The states that an action returns or yields, for as long as the budget lasts."""
+        self.budget.take(STEPS_PER_CALL)
         given = action(state, *event)
         for after in given if isinstance(given, Iterable) else (given,):
             if not isinstance(after, Specification):
                 raise TypeError(f"{action.__name__} gave {after!r}, which is no state: return self, or self.but(...)")
             yield after
-            self.budget.take(CALL)
+            self.budget.take(STEPS_PER_CALL)
             if self.budget.left <= 0:
                 return
 
     def _mismatch(self, state: Specification, event: Event) -> str:
         for name, expected in state.recorded(event).items():
-            found = event.get(name)
-            self.compared[name] = found is not None or self.compared.get(name, False)
-            if found is not None and not _agree(found, expected):
-                return f"{event.process} recorded {name} {found!r}, but the specification has {expected!r}"
+            recorded = event.get(name)
+            self.compared[name] = recorded is not None or self.compared.get(name, False)
+            if recorded is not None and not _agree(recorded, expected):
+                return f"{event.process} recorded {name} {recorded!r}, but the specification has {expected!r}"
         return ""
 
 
-def _agree(found: Any, expected: Any) -> bool:
-    """A log has only lists, so a list may stand for a set."""
-    if isinstance(found, tuple) and isinstance(expected, set | frozenset):
-        return set(found) == expected
-    return bool(found == frozen(expected))
+def _agree(recorded: Any, expected: Any) -> bool:
+    """Compares a recorded value with the specification's. Logs have no sets, so a list may stand for one."""
+    if isinstance(recorded, tuple) and isinstance(expected, set | frozenset):
+        return set(recorded) == expected
+    return bool(recorded == frozen(expected))
 
 
 def _locate(disabled: Disabled, action: Action) -> tuple[float, str]:

@@ -14,19 +14,19 @@ Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 class Disabled(Exception):
-    """An action is not possible in a state. The text says why."""
+    """An action is not possible in a state. The message says why."""
 
 
 def require(condition: object, reason: str = "") -> None:
-    """Ends an action unless the condition is true. reason: what is wrong then, in your words."""
+    """Ends an action unless the condition is true. `reason` says what is wrong, in your words."""
     if not condition:
         raise Disabled(reason)
 
 
 def action(*names: str, **where: Any) -> Callable[[Method], Method]:
-    """Marks a method ``(self, event)`` as what some events do. It returns the next state, or yields all possible ones.
+    """Marks a method ``(self, event)`` as the action for some events. It returns the next state, or yields several.
 
-    The arguments choose the events, like those of `rule`. If several actions fit an event, any one may explain it.
+    The arguments select events, like those of `rule`. If several actions match an event, any of them may explain it.
     """
     pattern = Pattern(names, where)
 
@@ -47,8 +47,8 @@ class Specification:
     """What a protocol may do. A subclass is the specification, and its instances are the states.
 
     The annotated attributes are the variables, with their initial values. States never change: lists become tuples,
-    sets become frozensets, and dicts become read-only. ``class Commit(Specification, per="txn")`` judges the events of
-    each value of a field, or of several fields, on their own.
+    sets become frozensets, and dicts become read-only. ``class Commit(Specification, per="txn")`` checks the events of
+    each value of a field, or of several fields, separately.
     """
 
     _per: ClassVar[str | Sequence[str]] = ()
@@ -74,7 +74,7 @@ class Specification:
         vars(self).update(self._variables)
 
     def but(self, /, **changes: Any) -> Self:
-        """This state, but with other values of some variables."""
+        """A copy of this state with new values for some variables."""
         state = object.__new__(type(self))
         values = vars(state)
         values.update(vars(self))
@@ -89,13 +89,14 @@ class Specification:
         yield self
 
     def recorded(self, event: Event) -> Mapping[str, Any]:
-        """The values that an event's fields must have if it leads to this state. Those that it lacks are skipped."""
+        """The values that an event's fields must have if it leads to this state. Fields that it lacks are skipped."""
         return {}
 
     def window(self, event: Event) -> tuple[float, float] | None:
-        """Override it to say between which two moments an event took effect, in any one unit; None: at any time.
+        """Override this to give the interval in which an event took effect, in any one unit, or None for any time.
 
-        By default the recording's clocks say so. It cannot depend on the state. Happens-before always counts.
+        By default the recording's clocks decide. The window cannot depend on the state, and happens-before always
+        applies.
         """
         raise NotImplementedError
 
@@ -116,7 +117,7 @@ class Specification:
 
 
 class _Map(Record):
-    """A dict in a state. Most steps leave it as it is, so it remembers its hash."""
+    """A dict in a state. Most steps leave it unchanged, so it caches its hash."""
 
     @cached_property
     def _hash(self) -> int:

@@ -1,4 +1,4 @@
-"""From a monitor to a check: runs the user's code, and allows for what the recording lacks."""
+"""Turns a monitor into a check: runs the user's code, and allows for what the recording lacks."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Any
 
 from tracekit.base.plugins import describe_failure
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Budget, Execution, Options
@@ -28,36 +28,37 @@ from tracekit.trace.columns import texts_of
 
 Monitor = Rule | type[Specification]
 
-PATIENCE, GRACE_S = 5, 30.0
-"""Budgets count work, but a user's code may never end: it is stopped after so many times the budget, plus seconds."""
+BUDGET_FACTOR, GRACE_S = 5, 30.0
+"""A user's code may never end, so it is stopped after this multiple of the budget plus this many seconds."""
 
 
 @dataclass
 class Findings:
-    """What a monitor has found so far. missing: why events may be missing that would explain a violation."""
+    """What a monitor has found so far. `missing` says why events that would explain a violation may be missing."""
 
     missing: Statement | None
     result: CheckResult = field(default_factory=CheckResult)
     listed: int = Options.listed
 
     def note(self, **more: Sequence[object]) -> None:
-        """Adds to the tuples of the result: reasons, tried, rests_on, and so on."""
+        """Appends to the result's tuples, such as `reasons`, `tried` and `rests_on`."""
         longer: dict[str, Any] = {name: (*getattr(self.result, name), *values) for name, values in more.items()}
         self.result = replace(self.result, **longer)
 
-    def violated(self, describe: Callable[[], Violation], certain: bool = False) -> None:
-        """Counts a violation, or suspects it. Only the first few are described."""
+    def add_violation(self, describe: Callable[[], Violation], certain: bool = False) -> None:
+        """Counts a violation, or only suspects it if events may be missing. Only the first few are described."""
         if certain or not self.missing:
             self.result = replace(self.result, violations_total=self.result.violations_total + 1)
             if len(self.result.violations) < self.listed:
                 self.note(violations=[describe()])
         elif not self.result.suspected:
-            found = describe()
-            self.note(suspected=[found], reasons=[f"{found.summary} But {self.missing}, which may explain it."])
+            violation = describe()
+            why = self.missing.reworded(f"{violation.summary} But {self.missing}, which may explain it.")
+            self.note(suspected=[violation], reasons=[why])
 
 
 def as_check(name: str, monitor: Monitor) -> Check:
-    """The check that applies wherever an event fits the monitor. It raises TK332 if the user's code fails."""
+    """A check that applies wherever an event matches the monitor. It raises TK332 if the user's code fails."""
     patterns = [monitor.pattern] if isinstance(monitor, Rule) else [pattern for pattern, _ in monitor._actions]
     if not patterns:
         raise TypeError(f"{name} has no @action")
@@ -72,11 +73,11 @@ def as_check(name: str, monitor: Monitor) -> Check:
             return True
 
     def run(execution: Execution, options: Options) -> CheckResult:
-        findings, seconds = Findings(None), min(PATIENCE * options.budget_s + GRACE_S, 1e8)
+        findings, seconds = Findings(None), min(BUDGET_FACTOR * options.budget_s + GRACE_S, 1e8)
         try:
             events = execution.derive(chosen)
             if not events:
-                return CheckResult(reasons=(_nothing_fits(execution, patterns),))
+                return CheckResult(reasons=(Statement(Why.NOTHING_EXAMINED, _describe_no_match(execution, patterns)),))
             findings = _begin(execution, list(events))
             with alarmed(seconds):
                 if isinstance(monitor, Rule):
@@ -84,9 +85,11 @@ def as_check(name: str, monitor: Monitor) -> Check:
                 else:
                     _validate(execution, name, monitor, events, findings, Budget(options.budget_s))
         except NotRecorded as error:
-            findings.note(reasons=[str(error)])
+            findings.note(reasons=[Statement(Why.FIELD_MISSING, str(error))])
         except OutOfTime:
-            findings.note(reasons=[f"it was stopped after {seconds:g} s: its code may loop for ever"])
+            findings.note(
+                reasons=[Statement(Why.BUDGET, f"it was stopped after {seconds:g} s: its code may loop for ever")]
+            )
         except MemoryError:
             raise
         except (Exception, SystemExit) as error:
@@ -108,7 +111,7 @@ def _apply(execution: Execution, rule: Rule, events: list[Event], findings: Find
         for broken in rule.function(timed if contradiction is None else part):
             if not isinstance(broken, Broken):
                 raise TypeError(f'it yields {broken!r}: yield Broken("why", event)')
-            findings.violated(partial(describe_broken, execution, _statement(rule), broken), broken.certain)
+            findings.add_violation(partial(describe_broken, execution, _statement(rule), broken), broken.certain)
 
 
 def _validate(
@@ -122,20 +125,23 @@ def _validate(
     declared = [method for _, method in specification._actions]
     actions = {event: [declared[i] for i in which] for event, which in fitting.items() if event["kind"] != "fail"}
     if all(event["kind"] == "info" for event in actions):
-        findings.note(reasons=["none of its operations succeeded"])
+        findings.note(reasons=[Statement(Why.NOTHING_EXAMINED, "none of its operations succeeded")])
         return
     used = {method for methods in actions.values() for method in methods}
     idle = [method.__name__ for method in dict.fromkeys(declared) if method not in used]
     windows, clock = _windows(execution, specification, list(actions))
     findings.result = replace(findings.result, method="search for a behaviour of your specification")
-    findings.note(rests_on=[f"time windows: {clock}"])
+    findings.note(rests_on=[Statement(Assumed.REAL_TIME, f"time windows: {clock}")])
     if idle:
-        findings.note(rests_on=[f"{name}: {listed(idle)} never happened (no event fits)"])
+        findings.note(rests_on=[Statement(Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event fits)")])
     compared: dict[str, bool] = {}
     for label, part in partition(list(actions), specification._per).items():
         search = Search(Schedule(part, windows), actions, budget)
         if (contradiction := search.schedule.order()[1]) is not None:
-            why = f"the time windows contradict the order of processes and messages near {contradiction}"
+            why = Statement(
+                Why.CONTRADICTORY,
+                f"the time windows contradict the order of processes and messages near {contradiction}",
+            )
             findings.note(reasons=[why], tried=["--skew, or wider windows"])
             return
         conforms = search.run(specification)
@@ -144,19 +150,24 @@ def _validate(
             _give_up(execution, label, search, findings)
             return
         if not conforms:
-            findings.violated(partial(describe_dead_end, execution, label, search))
+            findings.add_violation(partial(describe_dead_end, execution, label, search))
     if (absent := [field for field, seen in compared.items() if not seen]) and findings.result:
-        findings.note(reasons=[f"recorded() names {listed(absent)}, which none of its events records"])
+        findings.note(
+            reasons=[
+                Statement(Why.FIELD_MISSING, f"recorded() names {listed(absent)}, which none of its events records")
+            ]
+        )
 
 
 def _give_up(execution: Execution, part: str, search: Search, findings: Findings) -> None:
     why = f"{search.budget.spent} after {search.longest:,} of {count(search.schedule.certain, 'event')}"
     why += f" of {part}" if part else ""
     if search.refusals:
-        found = describe_dead_end(execution, part, search)
-        why = f"{search.budget.spent}. The best attempt so far: {found.summary}"
-        findings.note(suspected=[found])
-    findings.note(reasons=[why], tried=["a larger --budget; narrower windows; per=FIELD; bounds on hidden actions"])
+        violation = describe_dead_end(execution, part, search)
+        why = f"{search.budget.spent}. The best attempt so far: {violation.summary}"
+        findings.note(suspected=[violation])
+    reason = Statement(Why.INTERRUPTED if search.budget.interrupted else Why.BUDGET, why)
+    findings.note(reasons=[reason], tried=["a larger --budget; narrower windows; per=FIELD; bounds on hidden actions"])
 
 
 def _windows(
@@ -177,7 +188,7 @@ def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
     return Findings(visible_gap(execution, unreadable), result, execution.options.listed)
 
 
-def _nothing_fits(execution: Execution, patterns: Sequence[Pattern]) -> str:
+def _describe_no_match(execution: Execution, patterns: Sequence[Pattern]) -> str:
     columns = (execution.trace.get("name"), execution.trace.get("f"))
     names = [text for c in columns if c is not None and c.texts is not None for text in islice(texts_of(c), 1000)]
     near = dict.fromkeys(n for pattern in patterns for name in pattern.names for n in nearest(name, names, 1))
@@ -185,6 +196,6 @@ def _nothing_fits(execution: Execution, patterns: Sequence[Pattern]) -> str:
 
 
 def _statement(monitor: Monitor) -> str:
-    """The first paragraph of its docstring."""
+    """The first paragraph of the monitor's docstring."""
     text = (monitor.function if isinstance(monitor, Rule) else monitor).__doc__ or ""
     return " ".join(inspect.cleandoc(text).partition("\n\n")[0].split())
