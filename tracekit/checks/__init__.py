@@ -1,4 +1,4 @@
-"""One file or folder for each family of properties. What a check means stands in ``tracekit/pages``."""
+"""One file or folder for each family of checks. ``tracekit/pages`` explains what each check means."""
 
 MESSAGES, CALLS = ("send", "receive"), ("invoke", "ok", "fail", "info")
 
@@ -30,7 +30,7 @@ IMPORTED_FOR = {
     "consistency": (*CALLS, "f", "model", "replica"),
     "consistency.convergence.strong_eventual": ("replica",),
 }
-"""Modules whose checks cannot apply to a run without one of these `Execution.topics`, and are not imported then.
+"""For each module, the `Execution.topics` that its checks need. It is imported only for runs that have one.
 
-To import all of them takes longer than to check a small trace. A module that is not listed is always imported.
+Importing all modules takes longer than checking a small trace. A module that is not listed is always imported.
 """

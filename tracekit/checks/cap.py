@@ -1,6 +1,6 @@
-"""What clients got while the network was partitioned: no answers, or stale ones.
+"""What clients got while the network was partitioned: no responses, or stale ones.
 
-Gilbert & Lynch 2002: an available service answers every request that a working server gets, a consistent one is
+Gilbert & Lynch 2002: an available service responds to every request that a working server receives, a consistent one is
 linearizable, and under a partition no service is both.
 """
 
@@ -14,6 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.consistency.session_history import applies as reads_and_writes
 from tracekit.consistency.staleness.measure import staleness_of
@@ -26,21 +27,24 @@ from tracekit.trace.schema import Kind
 
 PARTITIONS = ("fault.partition", "fault.one-way-partition", "fault.flapping-partition", "start-partition")
 HEALED = ("fault.heal", "stop-partition")
-"""Names of fault events; those without a dot are Jepsen's."""
+"""The names of fault events. Those without a dot are Jepsen's."""
 
 REFUSABLE = frozenset({"cas", "acquire", "lock", "try-lock", "release", "unlock", "dequeue", "pop", "poll", "remove"})
-"""Calls that fail by their own rules: to say so is an answer. Others fail only where a server refuses."""
+"""Operations for which failure is a legitimate result. Any other fails only if a server refuses it."""
 
-PATIENCE = 10
-"""A request has no answer if it waited so many times as long as requests usually do."""
+TIMEOUT_FACTOR = 10
+"""A request counts as unanswered after waiting this many times the median latency."""
 
-LISTED = 10
-"""Partitions, and operations of each side, that are listed one by one."""
+MAX_LISTED = 10
+"""The most partitions, and operations per side, that are listed individually."""
 
 
 @immutable
 class Splits(Facts):
-    """Partitions, each from its event until it heals or another one begins. end: its time; `until`: its place or -1."""
+    """Partitions, each lasting until it heals or another begins.
+
+    `begin` and `end` are times. `until` is the position of the event that ends the partition, or -1.
+    """
 
     begin: Int64
     end: Int64
@@ -49,11 +53,11 @@ class Splits(Facts):
 
 @immutable
 class Requests(Facts):
-    """That a side of a partition was asked for an operation, first at `at`.
+    """Operations that were requested from one side of a partition, first at `at`.
 
     Attributes
     ----------
-    split, side: which partition, and which of its groups; side -1: nobody recorded whom the client asked.
+    split, side: the partition, and which of its groups. `side` is -1 if it is not recorded whom the client asked.
     """
 
     operation: Int64
@@ -66,30 +70,30 @@ class Partitions(Timeline):
 
     @cached_property
     def time(self) -> Int64:
-        """Shape (n,): the time of every event, on the clock of the clients' real time; -1 unknown."""
+        """Shape (n,): the time of every event on the clients' real-time clock; -1 if unknown."""
         column = self.execution.operations.real_time.column
         return self.rows if column is None else self.numbers(column)
 
     @cached_property
     def splits(self) -> Splits:
-        """In order of time."""
+        """The partitions, in time order."""
         begins = self.named(*PARTITIONS)
         at = np.flatnonzero((begins | self.named(*HEALED)) & (self.time >= 0))
         at = at[order_by(self.time[at], self.rows[at])]
         after = np.append(at[1:], -1)[: len(at)]
         last = int(self.time.max(initial=0))
-        found = Splits(at, self.time[at], np.where(after >= 0, self.time[after], last), after)
-        return found[begins[at] & (found.end > found.begin)]
+        splits = Splits(at, self.time[at], np.where(after >= 0, self.time[after], last), after)
+        return splits[begins[at] & (splits.end > splits.begin)]
 
     def groups_of(self, split: int) -> Sequence[Sequence[str]]:
-        """The processes on each side; none where that was not recorded."""
+        """The processes on each side; empty if they are not recorded."""
         groups = self.trace.lists("fault.groups")
         texts = None if groups is None else groups.at(int(self.rows[self.splits.at[split]]))
         return [str(text).split() for text in texts or ()]
 
     @cached_property
     def side(self) -> Int64:
-        """Shape (splits, names): the side that each process was on; -1: on none."""
+        """Shape (splits, names): the side that each process was on; -1 if neither."""
         side = np.full((len(self.splits), len(self.names)), -1)
         for split in range(len(self.splits)):
             for number, group in enumerate(self.groups_of(split)):
@@ -97,53 +101,53 @@ class Partitions(Timeline):
         return side
 
     def split_at(self, time: Int64) -> Int64:
-        """The partition that there was at some times; -1: none."""
+        """The partition in effect at each of these times; -1 if none."""
         split = np.searchsorted(self.splits.begin, time, side="right") - 1
         return np.where((split >= 0) & (time < np.append(self.splits.end, 0)[split]), split, -1)
 
-    # Operations, by their number in the execution's
+    # Operations, indexed like those of the execution
 
     @cached_property
     def invoked(self) -> Int64:
-        """Shape (m,): the place at which each operation begins."""
+        """Shape (m,): the position at which each operation begins."""
         return self.positions[self.execution.operations.row]
 
     @cached_property
     def ended(self) -> Int64:
-        """Shape (m,): the place at which it ends; -1: nowhere."""
+        """Shape (m,): the position at which each operation ends; -1 if it does not."""
         completion = self.execution.operations.completion
         return np.where(completion >= 0, self.positions[completion], -1)
 
     @cached_property
-    def answer(self) -> Int64:
-        """Shape (m,): where its client received the last message before the operation ended; -1: nowhere."""
+    def response(self) -> Int64:
+        """Shape (m,): the last message that the client received during each operation; -1 if none."""
         received = np.flatnonzero(self.kind(Kind.RECEIVE))
         last = np.append(received, -1)[np.searchsorted(received, self.ended) - 1]
         return np.where((last > self.invoked) & (last < self.ended), last, -1)
 
     @cached_property
-    def answered_by(self) -> Int64:
-        """Shape (m,): who sent that message; -1 unknown."""
-        return np.where(self.answer >= 0, self.peer[self.answer], -1)
+    def responder(self) -> Int64:
+        """Shape (m,): who sent the response; -1 if unknown."""
+        return np.where(self.response >= 0, self.peer[self.response], -1)
 
     @cached_property
-    def answered_at(self) -> Int64:
-        """Shape (m,): when it was sent; where that is not known, when the operation ended; -1: never."""
-        sent = np.where(self.answer >= 0, self.execution.messages.send_of[self.rows[self.answer]], -1)
+    def responded_at(self) -> Int64:
+        """Shape (m,): when the response was sent, or else when the operation ended; -1 if it never did."""
+        sent = np.where(self.response >= 0, self.execution.messages.send_of[self.rows[self.response]], -1)
         return np.where(self.ended < 0, -1, self.time[np.where(sent >= 0, self.positions[sent], self.ended)])
 
     @cached_property
     def arrived(self) -> Int64:
-        """Shape (n,): when the message sent at each place arrived; where that is not known, when it was sent."""
+        """Shape (n,): when the message sent at each position arrived, or when it was sent if that is unknown."""
         arrived, send_of = self.time.copy(), self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
-        received = received[order_by(-self.time[received])]  # of several copies the first counts
+        received = received[order_by(-self.time[received])]  # The first copy counts.
         arrived[self.positions[send_of[received]]] = self.time[received]
         return arrived
 
     @cached_property
     def requests(self) -> Requests:
-        """What was asked during partitions: by messages that arrived; of clients without any, by their operations."""
+        """The requests during partitions: messages that arrived, or operations if their client records no messages."""
         operations, order = self.execution.operations, np.argsort(self.invoked)
         client = isin(np.arange(len(self.names)), operations.process)
         lost = isin(self.rows, self.execution.messages.undelivered) & np.append(self._receives, False)[self.peer]
@@ -152,13 +156,13 @@ class Partitions(Timeline):
         sent, of = (part[(of >= 0) & self._within(sent, of)] for part in (sent, of))
         split = self.split_at(self.arrived[sent])
         asked = Requests(sent, of, split, self.side[split, self.peer[sent]] if len(self.splits) else split)
-        # A client that is on a side itself reaches no other; one that records no messages may have asked anybody.
+        # A client that is on one side reaches no other. One that records no messages may have asked anyone.
         split = self.split_at(self.time[self.invoked])
         own = self.side[split, operations.process] if len(self.splits) else split
         silent = ~self.shows(self.kind(Kind.SEND))[operations.process]
         begun = Requests(self.invoked, np.arange(len(operations)), split, own)[(split >= 0) & (silent | (own >= 0))]
-        found = begun + asked[(asked.split >= 0) & (asked.side >= 0)]
-        return found.first("operation", "split", "side") if len(found) else found
+        requests = begun + asked[(asked.split >= 0) & (asked.side >= 0)]
+        return requests.first("operation", "split", "side") if len(requests) else requests
 
     @cached_property
     def _receives(self) -> Bool:
@@ -166,7 +170,7 @@ class Partitions(Timeline):
         return self.shows(self.kind(Kind.RECEIVE))
 
     def _within(self, at: Int64, operation: Int64) -> Bool:
-        """Whether places are between the beginning and the end of operations, at the same process."""
+        """Whether each event lies within its operation, at the same process."""
         same: Bool = self.process[at] == self.process[self.invoked[operation]]
         return same & ((self.ended[operation] < 0) | (at < self.ended[operation]))
 
@@ -182,43 +186,47 @@ class Partitions(Timeline):
 
     @cached_property
     def unanswered(self) -> tuple[Bool, Bool]:
-        """Shape (requests,): which of them the side that was asked did not answer while the partition lasted; and which
-        still waited at its end, though not for so long that this would mean anything."""
-        asked, by = self.requests, self.answered_by[self.requests.operation]
+        """Shape (requests,): which requests their side did not answer during the partition, and which are still open.
+
+        An open request was waiting when the partition ended, but not for long enough to mean anything.
+        """
+        asked, by = self.requests, self.responder[self.requests.operation]
         timed_out = self.execution.operations.outcome[asked.operation] == Outcome.INFO
         ended, heals = self.ended[asked.operation], self.splits.end[asked.split]
-        end = np.where(timed_out, self.time[ended], self.answered_at[asked.operation])
+        end = np.where(timed_out, self.time[ended], self.responded_at[asked.operation])
         end = np.where(ended >= 0, end, heals)
         here = (by < 0) | (asked.side < 0) | (self.side[asked.split, by] == asked.side)
         answered = here & ~timed_out & (end <= heals)
         waited = np.minimum(end, heals) - self.arrived[asked.at]
         gave_up = timed_out & (ended >= 0) & (end <= heals)
-        without = np.where(answered, self.refused[asked.operation], gave_up | (waited > self.patience))
+        without = np.where(answered, self.refused[asked.operation], gave_up | (waited > self.timeout))
         return without, ~answered & ~without & (end >= heals)
 
     @cached_property
-    def patience(self) -> int:
+    def timeout(self) -> int:
         """How long a request may wait before it counts as unanswered, on the clock of `time`."""
         done = (self.execution.operations.outcome != Outcome.INFO) & (self.ended >= 0)
         took = (self.time[self.ended] - self.time[self.invoked])[done]
-        calm = self.split_at(self.time[self.invoked])[done] < 0
-        usual = took[calm] if calm.any() else took
-        return PATIENCE * int(np.median(usual)) if len(usual) else 0
+        unpartitioned = self.split_at(self.time[self.invoked])[done] < 0
+        usual = took[unpartitioned] if unpartitioned.any() else took
+        return TIMEOUT_FACTOR * int(np.median(usual)) if len(usual) else 0
 
     @cached_property
     def stale(self) -> Requests | None:
-        """Reads that miss what had been written, by the first partition between that write and the read; split -1:
-        there was none. None where answers are not about reads and writes, or clocks do not order them."""
+        """Stale reads, each with the first partition between the missed write and the read, or -1.
+
+        None if the operations are not reads and writes, or if clocks do not order them.
+        """
         real_time = self.execution.operations.real_time
         if not reads_and_writes(self.execution) or real_time.skew_ns is None:
             return None
-        found = self.execution.derive(staleness_of)
-        entries = found.reads[found.stale]
-        operation = found.history.sessions.operation[entries].astype(np.int64)
-        written, read = found.done[found.replaced_by[found.stale]], found.start[entries]
+        staleness = self.execution.derive(staleness_of)
+        entries = staleness.reads[staleness.stale]
+        operation = staleness.history.sessions.operation[entries].astype(np.int64)
+        written, read = staleness.done[staleness.replaced_by[staleness.stale]], staleness.start[entries]
         split = np.searchsorted(self.splits.end, written)
         split = np.where(np.append(self.splits.begin, np.iinfo(np.int64).max)[split] <= read, split, -1)
-        by = np.where(self.answer[operation] >= 0, self.answered_by[operation], self.process[self.invoked[operation]])
+        by = np.where(self.response[operation] >= 0, self.responder[operation], self.process[self.invoked[operation]])
         side = np.where((by >= 0) & (split >= 0), self.side[split, by], -1) if len(self.splits) else split
         return Requests(self.ended[operation], operation, split, side)
 
@@ -232,9 +240,9 @@ def _partitioned(execution: Execution) -> bool:
 @rule(Partitions, "theory.cap", "partition", applies=_partitioned, measured=True, allows_for_missing=True,
       fields=("f", "value", "peer", "message"), method="requests to each side, and stale reads")  # fmt: skip
 def cap(p: Partitions) -> Finding:
-    """What a partition cost the clients: answers, or their freshness (measured, never a failure)."""
+    """What a partition cost the clients in availability or freshness (measured, never a failure)."""
     if not len(p.splits):
-        return Finding(0, reasons=("the partitions have no time on the clients' clock",))
+        return Finding(0, reasons=(Statement(Why.FIELD_MISSING, "the partitions have no time on the clients' clock"),))
     asked, stale = p.requests, p.stale
     without, waiting = (asked[which] for which in p.unanswered)
     behind = None if stale is None else stale[stale.split >= 0]
@@ -246,7 +254,7 @@ def cap(p: Partitions) -> Finding:
         "stale_reads": None if behind is None else len(behind),
         "stale_reads_without_partition": None if stale is None else int((stale.split < 0).sum()),
         "given_up": _given_up(without, behind),
-        "longest": [_split(p, split, without, behind) for split in _longest(p)],
+        "longest": [_describe_split(p, split, without, behind) for split in _longest(p)],
     }
     return Finding(len(p.splits), facts=facts, remark=_remark(p, without, len(waiting), behind))
 
@@ -256,20 +264,20 @@ def _given_up(without: Requests, behind: Requests | None) -> list[str]:
 
 
 def _longest(p: Partitions) -> list[int]:
-    longest: list[int] = order_by(p.splits.begin - p.splits.end)[:LISTED].tolist()
+    longest: list[int] = order_by(p.splits.begin - p.splits.end)[:MAX_LISTED].tolist()
     return sorted(longest)
 
 
-def _split(p: Partitions, split: int, without: Requests, behind: Requests | None) -> Mapping[str, Any]:
-    """One partition, side by side."""
+def _describe_split(p: Partitions, split: int, without: Requests, behind: Requests | None) -> Mapping[str, Any]:
+    """The facts about one partition, for each side."""
     splits, groups = p.splits, p.groups_of(split)
     sides = range(len(groups)) if groups else [-1]
 
-    def on(found: Requests, side: int) -> Requests:
-        return p.in_file_order(found[(found.split == split) & (found.side == side)])
+    def on(requests: Requests, side: int) -> Requests:
+        return p.in_file_order(requests[(requests.split == split) & (requests.side == side)])
 
-    def events(found: Requests, side: int) -> list[str]:
-        return [p.event(at) for at in on(found, side).at[:LISTED]]
+    def events(requests: Requests, side: int) -> list[str]:
+        return [p.event(at) for at in on(requests, side).at[:MAX_LISTED]]
 
     return {
         "from": p.event(splits.at[split]),
@@ -290,7 +298,7 @@ def _split(p: Partitions, split: int, without: Requests, behind: Requests | None
 
 
 def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | None) -> str:
-    """``2 partitions: 31 of 90 requests got no answer (first: c1:45 to n1); no stale reads: ...``."""
+    """Summarizes the result: ``2 partitions: 31 of 90 requests got no answer (first: c1:45), no stale reads``."""
     asked = len(p.requests)
     first = f" (first: {p.event(p.in_file_order(without).at[0])})" if len(without) else ""
     answers = f"{len(without):,} of {count(asked, 'request')} got no answer{first}"

@@ -1,10 +1,11 @@
-"""Checks of the global predicates that the caller gives: ``--never EXPR`` and ``--inevitable EXPR``."""
+"""Checks the global predicates that the user supplies with ``--never EXPR`` and ``--inevitable EXPR``."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.execution import Execution, Options
 from tracekit.order.cuts import unjoined
@@ -14,95 +15,112 @@ from tracekit.results import CheckResult, Violation
 from tracekit.rules.check import check
 from tracekit.rules.gaps import Gaps, gap_or_open_end
 
-SHOWN = 20
-"""Processes that a witness shows."""
+MAX_PROCESSES = 20
+"""The most processes that a witness shows."""
 
 
 @check("predicate.never", applies=lambda execution: True, asked=lambda options: bool(options.never))
 def never(execution: Execution, options: Options) -> CheckResult:
-    """No global state that the run may have passed through fulfils the expression."""
-    found = {}
+    """No global state that the run may have passed through satisfies the expression."""
+    detections = {}
     for text in options.never:
-        one = possibly(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
-        why = _set_aside(execution, text) or (_missing_message(execution, one) if one.answer else "")
-        found[text] = _allow_for(why, one, "possible" if one.answer else "impossible")
-    return _result(found, [_possible(execution, text, one) for text, one in found.items() if one.answer])
+        detection = possibly(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
+        why = _skipped_input(execution, text) or (_missing_message(execution, detection) if detection.answer else "")
+        detections[text] = _allow_for(why, detection, "possible" if detection.answer else "impossible")
+    return _result(
+        detections,
+        [_describe_possible(execution, text, detection) for text, detection in detections.items() if detection.answer],
+    )
 
 
 @check("predicate.inevitable", applies=lambda execution: True, asked=lambda options: bool(options.inevitable))
 def inevitable(execution: Execution, options: Options) -> CheckResult:
-    """However the run went, it passed through a global state that fulfils the expression."""
-    found = {}
+    """In every possible order of events, the run passed through a global state that satisfies the expression."""
+    detections = {}
     for text in options.inevitable:
-        one = definitely(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
-        why = _set_aside(execution, text) or (_missing_event(execution, text) if one.answer is False else "")
-        found[text] = _allow_for(why, one, "inevitable" if one.answer else "avoidable")
-    return _result(found, [_avoidable(execution, text) for text, one in found.items() if one.answer is False])
+        detection = definitely(execution, text, skew_ns=options.skew_ns or None, budget_s=options.budget_s)
+        why = _skipped_input(execution, text) or (_missing_event(execution, text) if detection.answer is False else "")
+        detections[text] = _allow_for(why, detection, "inevitable" if detection.answer else "avoidable")
+    return _result(
+        detections,
+        [_describe_avoidable(execution, text) for text, detection in detections.items() if detection.answer is False],
+    )
 
 
-def _set_aside(execution: Execution, text: str) -> str:
-    """Why rows or fields that could not be read may change any answer."""
+def _skipped_input(execution: Execution, text: str) -> str:
+    """Why skipped rows or fields may change the answer."""
     order = {"message", "vclock", "peer", "time_ns"}
     return execution.derive(Gaps).skipped(lambda name: name in text or name in order) or ""
 
 
-def _missing_message(execution: Execution, found: Detection) -> str:
-    """Why a message that is not known as one may rule out the state that was found."""
+def _missing_message(execution: Execution, detection: Detection) -> str:
+    """Why an unmatched message may rule out the state that was found."""
     late = sorted(execution.derive(Gaps).late_starts)
-    return f"the start of {listed(late[:3])} is not recorded" if late else unjoined(execution.happens_before, found.cut)
+    if late:
+        return Statement(Why.EVENTS_MISSING, f"the start of {listed(late[:3])} is not recorded")
+    return unjoined(execution.happens_before, detection.cut)
 
 
 def _missing_event(execution: Execution, text: str) -> str:
-    """Why an event that is not recorded may have fulfilled the expression, or a message made certain that it was."""
+    """Why an unrecorded event may have satisfied the expression, or an unmatched message may have forced it."""
     if missing := gap_or_open_end(execution):
         return missing
     unknown = unjoined(execution.happens_before)
-    # What no order of events reaches, no message can make certain
+    # No message can force a state that no order of events reaches.
     impossible = unknown and possibly(execution, text, budget_s=execution.options.budget_s).answer is False
     return "" if impossible else unknown
 
 
-def _allow_for(why: str, found: Detection, answer: str) -> Detection:
-    """The answer, undecided where something that the recording lacks may change it."""
-    if not why or found.answer is None:
-        return found
-    return replace(found, answer=None, reason=f"{answer} as far as recorded, but {why}, which may change that")
+def _allow_for(why: str, detection: Detection, answer: str) -> Detection:
+    """Makes the answer undecided if something that the recording lacks may change it."""
+    if not why or detection.answer is None:
+        return detection
+    reason = _quote(why, f"{answer} as far as recorded, but {why}, which may change that")
+    return replace(detection, answer=None, reason=reason)
 
 
-def _result(found: Mapping[str, Detection], violations: Sequence[Violation]) -> CheckResult:
+def _quote(reason: str, sentence: str) -> Statement:
+    """A sentence that quotes a reason and keeps its code. `Detection` declares its reason as a plain string."""
+    return reason.reworded(sentence) if isinstance(reason, Statement) else Statement(Why.UNSUPPORTED, sentence)
+
+
+def _result(detections: Mapping[str, Detection], violations: Sequence[Violation]) -> CheckResult:
+    undecided = {text: detection for text, detection in detections.items() if detection.answer is None}
     return CheckResult(
-        examined={"expressions": len(found)},
+        examined={"expressions": len(detections)},
         violations=tuple(violations),
         violations_total=len(violations),
-        reasons=tuple(f"{text}: {one.reason}" for text, one in found.items() if one.answer is None),
-        method="; ".join(dict.fromkeys(one.method for one in found.values())),
-        remark="; ".join(one.reason for one in found.values() if one.answer is not None and one.reason),
-        facts={"cuts_examined": sum(one.examined for one in found.values())},
+        reasons=tuple(_quote(detection.reason, f"{text}: {detection.reason}") for text, detection in undecided.items()),
+        method="; ".join(dict.fromkeys(detection.method for detection in detections.values())),
+        remark="; ".join(
+            detection.reason for detection in detections.values() if detection.answer is not None and detection.reason
+        ),
+        facts={"cuts_examined": sum(detection.examined for detection in detections.values())},
     )
 
 
-def _avoidable(execution: Execution, text: str) -> Violation:
+def _describe_avoidable(execution: Execution, text: str) -> Violation:
     sentence = f"The events may have happened in an order in which this was never true: {text}"
     if possibly(execution, text, budget_s=execution.options.budget_s).answer is False:
         sentence = f"In no possible order of the events was this ever true: {text}"
     return Violation("avoidable-state", sentence, facts={"expression": text})
 
 
-def _possible(execution: Execution, text: str, found: Detection) -> Violation:
-    """The cut, as the last event in it of each process that the expression reads, with the state that it left."""
-    assert found.cut is not None, "a possible state has its cut"
+def _describe_possible(execution: Execution, text: str, detection: Detection) -> Violation:
+    """Describes the cut by the last event and the state of each process that the expression reads."""
+    assert detection.cut is not None, "a possible state has its cut"
     trace, order = execution.trace, execution.happens_before
-    states, fields = found.states(), fields_of(parse(text))
+    states, fields = detection.states(), fields_of(parse(text))
     witness = []
-    for row in sorted(found.cut.last.tolist(), key=lambda row: (int(order.lamport(row)), row)):
+    for row in sorted(detection.cut.last.tolist(), key=lambda row: (int(order.lamport(row)), row)):
         state = states[trace.processes[trace.process[row]]]
         recorded = ", ".join(f"{name} {state[name]}" for name in fields if name in state)
         if recorded:
             witness.append((row, recorded))
-    counts = {name: int(n) for name, n in zip(trace.processes, found.cut.counts.tolist(), strict=True)}
+    counts = {name: int(n) for name, n in zip(trace.processes, detection.cut.counts.tolist(), strict=True)}
     return Violation(
         "possible-state",
         f"This may have been true right after these events: {text}",
-        execution.witness(witness[:SHOWN]),
-        facts={"expression": text, "cut": counts, "in_flight": len(found.cut.in_flight)},
+        execution.witness(witness[:MAX_PROCESSES]),
+        facts={"expression": text, "cut": counts, "in_flight": len(detection.cut.in_flight)},
     )

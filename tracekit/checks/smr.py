@@ -1,7 +1,8 @@
-"""Replicated state machines: copies that apply the same commands in the same order have the same states.
+"""Replicated state machines: replicas that apply the same commands in the same order have the same states.
 
-A copy is one machine of one process. Schneider 1990, "Implementing fault-tolerant services using the state machine
-approach"; requests executed once: Lampson 1996, "How to build a highly available system using consensus".
+A replica is one machine at one process. See Schneider 1990, "Implementing fault-tolerant services using the state
+machine approach", and for exactly-once execution Lampson 1996, "How to build a highly available system using
+consensus".
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
@@ -29,26 +31,27 @@ from tracekit.trace.schema import Kind
 FIELDS = ("smr.machine", "smr.index", "smr.command", "smr.request", "smr.executed", "smr.state")
 
 
-NEAR, APPLIED = 2, 500
-"""Indices beside that in question, and commands, that a picture takes into account."""
+NEARBY_INDICES, MAX_PICTURED = 2, 500
+"""How many indices a picture shows on each side of the one in question, and the most commands that it shows."""
 
 
 @immutable
-class Steps(Facts):
-    """What happens to copies: copy after copy, in program order.
+class ReplicaSteps(Facts):
+    """What happens to replicas, one replica after another and each in program order.
 
     Attributes
     ----------
-    copy: a number for the process and the machine.
-    index: of the last command that the state contains after the event; slot: a number for the machine and the index.
-    command, request, state: codes of what the event applies, for which client's request, and of the state after it.
-    executed: whether the command had an effect, and was not passed over as a repetition.
-    restart: the process starts anew there, or crashes and no restart of it is recorded.
+    replica: a code for the process and the machine.
+    index: the index of the last command that the state contains after the event.
+    slot: a code for the machine and the index.
+    command, request, state: codes of the applied command, its client request, and the resulting state.
+    executed: whether the command took effect, rather than being skipped as a duplicate.
+    restart: the process restarts here, or crashes with no recorded restart.
     """
 
     process: Int64
     machine: Int64
-    copy: Int64
+    replica: Int64
     index: Int64
     slot: Int64
     command: Int64
@@ -59,8 +62,8 @@ class Steps(Facts):
 
 
 @immutable
-class _Place(Facts):
-    """Which machine of a process an event speaks of; -1: none by name."""
+class _MachineEvents(Facts):
+    """The machine of its process that each event is about; -1 if it names none."""
 
     process: Int64
     machine: Int64
@@ -68,27 +71,27 @@ class _Place(Facts):
 
 @immutable
 class _Repeated(Facts):
-    """A request executed (`at`), and where it had been before (`earlier`); both as numbers of steps."""
+    """Requests that were executed again. `at` and `earlier` are both rows of `Machines.steps`."""
 
     earlier: Int64
 
 
 class Machines(Timeline):
-    """What events say of replicated machines."""
+    """The replicated machines of a run."""
 
     @cached_property
-    def steps(self) -> Steps:
-        """See `Steps`."""
+    def steps(self) -> ReplicaSteps:
+        """See `ReplicaSteps`."""
         index, executed = self.numbers("smr.index"), self.flags("smr.executed", absent=True)
         command, request, state = (self.values(f"smr.{name}") for name in ("command", "request", "state"))
-        places = self._places
-        at = places.at
-        # Of a process that stops, no event says which of its machines stop: each does
-        own = self.values("smr.machine")[at] == places.machine
+        events = self._events
+        at = events.at
+        # When a process stops, all its machines stop.
+        own = self.values("smr.machine")[at] == events.machine
         index = np.where(own, index[at], -1)
-        slots = replace(places, process=index).codes("machine", "process")
-        return Steps(
-            at, places.process, places.machine, places.codes("process", "machine"), index, slots, command[at],
+        slots = replace(events, process=index).codes("machine", "process")
+        return ReplicaSteps(
+            at, events.process, events.machine, events.codes("process", "machine"), index, slots, command[at],
             request[at], state[at], executed[at], (self._restart | self._crash)[at],
         )  # fmt: skip
 
@@ -101,84 +104,97 @@ class Machines(Timeline):
         return self.kind(Kind.CRASH) | self.named("smr.crash")
 
     @property
-    def _places(self) -> _Place:
-        """Events about machines, and stops of processes that have some, once for each machine."""
+    def _events(self) -> _MachineEvents:
+        """The events about machines, and the stops of their processes, repeated for each machine."""
         stops = self._restart | self._crash
-        says = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
-        says |= stops & isin(self.process, self.process[says])
-        at = np.flatnonzero(says & ~self.kind(Kind.FAULT) & self.honest[self.process])
+        relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
+        relevant |= stops & isin(self.process, self.process[relevant])
+        at = np.flatnonzero(relevant & ~self.kind(Kind.FAULT) & self.honest[self.process])
         again = np.append(self._restart[at[1:]] & (self.process[at[1:]] == self.process[at[:-1]]), False)
-        at = at[~(self._crash[at] & again[: len(at)])]  # a crash whose restart is recorded says nothing more
-        places = _Place(at, self.process[at], self.values("smr.machine")[at])
-        unnamed = (places.machine < 0) & stops[at]
-        kept = places[places.machine >= 0].first("process", "machine")
-        which, of = places[unnamed].join(kept, "process")
+        at = at[~(self._crash[at] & again[: len(at)])]  # A crash whose restart is recorded adds nothing.
+        events = _MachineEvents(at, self.process[at], self.values("smr.machine")[at])
+        unnamed = (events.machine < 0) & stops[at]
+        kept = events[events.machine >= 0].first("process", "machine")
+        which, of = events[unnamed].join(kept, "process")
         if len(which):
-            each = replace(places[unnamed][which], machine=kept.machine[of])
-            places = places[~unnamed | ~places.among(kept, "process")] + each
-        return places.by("process", "machine", "at")
+            each = replace(events[unnamed][which], machine=kept.machine[of])
+            events = events[~unnamed | ~events.among(kept, "process")] + each
+        return events.by("process", "machine", "at")
 
     @cached_property
     def applied(self) -> Bool:
-        """Steps that apply a command, with its index."""
+        """Which steps apply a command and state its index."""
         return (self.steps.command >= 0) & (self.steps.index >= 0)
 
     @cached_property
     def index_before(self) -> Int64:
-        """The index of the state before each step; -1 at the first, and after a restart that does not say."""
+        """The index of the state before each step; -1 at the first, and after a restart that does not state it."""
         steps = self.steps
-        same = np.append(False, steps.copy[1:] == steps.copy[:-1])[: len(steps)]
+        same = np.append(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
         return np.where(same & ~steps.restart, np.roll(steps.index, 1), -1)
 
     @property
-    def rests_on(self) -> tuple[str, ...]:
-        """What a verdict supposes."""
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumption about restarts that do not state their index, if there are any."""
         steps = self.steps
-        unknown = (steps.restart & (steps.index < 0))[:-1] & self.applied[1:] & (steps.copy[1:] == steps.copy[:-1])
-        return ("restarts: from the state before the first command applied then (assumed)",) * bool(unknown.any())
+        unknown = (
+            (steps.restart & (steps.index < 0))[:-1] & self.applied[1:] & (steps.replica[1:] == steps.replica[:-1])
+        )
+        return (
+            Statement(
+                Assumed.INITIAL_VALUE, "restarts: from the state before the first command applied then (assumed)"
+            ),
+        ) * bool(unknown.any())
 
-    def without_index(self, what: str) -> tuple[str, ...]:
-        """A reason where commands, or states, were recorded without their index."""
+    def without_index(self, what: str) -> tuple[Statement, ...]:
+        """A reason if commands, or states, are recorded without their index."""
         lost = (self.values(f"smr.{what}") >= 0) & (self.numbers("smr.index") < 0) & ~self.kind(Kind.FAULT)
         applied = " applied" if what == "command" else ""
         number = int(lost.sum())
-        return (f"the index of {count(number, what)}{applied} is not recorded (smr.index)",) if number else ()
+        return (
+            (Statement(Why.FIELD_MISSING, f"the index of {count(number, what)}{applied} is not recorded (smr.index)"),)
+            if number
+            else ()
+        )
 
-    def unreadable(self, *needs: str) -> tuple[str, ...]:
-        """Fields of another type, and events that do not say of which machine they speak."""
+    def unreadable(self, *needs: str) -> tuple[Statement, ...]:
+        """Reports fields of the wrong type, and events that do not name their machine."""
         return self._unreadable
 
     @cached_property
-    def _unreadable(self) -> tuple[str, ...]:
+    def _unreadable(self) -> tuple[Statement, ...]:
         present = [name for name in FIELDS if self.present(name).any()]
         reasons = missing_fields(self.execution, *present)
-        says = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
-        says &= ~self.kind(Kind.CRASH, Kind.RESTART, Kind.FAULT)
-        unnamed = np.flatnonzero(says & (self.values("smr.machine") < 0))
-        if self.trace.get("smr.machine") is None or not 0 < len(unnamed) < says.sum():
+        relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
+        relevant &= ~self.kind(Kind.CRASH, Kind.RESTART, Kind.FAULT)
+        unnamed = np.flatnonzero(relevant & (self.values("smr.machine") < 0))
+        if self.trace.get("smr.machine") is None or not 0 < len(unnamed) < relevant.sum():
             return reasons
         first = self.event(unnamed[np.argmin(self.rows[unnamed])])
-        why = f"some events name their machine (smr.machine) and others do not, as {first}: which it means is not known"
+        why = Statement(
+            Why.FIELD_MISSING,
+            f"some events name their machine (smr.machine) and others do not, as {first}: which it means is not known",
+        )
         return (*reasons, why)
 
-    def picture(self, places: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """What each copy applied, at the indices around that in question."""
-        steps, table = self.steps, Table(self, places)
-        last = steps[steps.at == places[-1]]
+    def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """What each replica applied, at the indices around the one in question."""
+        steps, table = self.steps, Table(self, positions)
+        last = steps[steps.at == positions[-1]]
         own = self.applied & isin(steps.machine, last.machine)
         indices = unique(steps.index[own])
         middle = int(np.searchsorted(indices, last.index.max(initial=-1)))
-        indices = indices[max(0, middle - NEAR) : middle + NEAR + 1]
+        indices = indices[max(0, middle - NEARBY_INDICES) : middle + NEARBY_INDICES + 1]
         states = {"states", "state"} & facts.keys()
-        for step in np.flatnonzero(own & isin(steps.index, indices))[:APPLIED]:
+        for step in np.flatnonzero(own & isin(steps.index, indices))[:MAX_PICTURED]:
             at = steps.at[step]
             what = self.value("smr.state" if states and self.present("smr.state")[at] else "smr.command", at)
             table.add(at, self.name(at), f"index {steps.index[step]}", what)
         title = f"{'States' if states else 'Commands applied'}, by index"
         return table.picture(title, [f"index {index}" for index in indices])
 
-    def where(self, steps: Steps) -> str:
-        """``index 8``, or ``index 8 of machine shard-1``."""
+    def where(self, steps: ReplicaSteps) -> str:
+        """Names a slot: ``index 8``, or ``index 8 of machine shard-1``."""
         machine = self.value("smr.machine", steps.at[0]) if "smr.machine" in self.trace else ""
         return f"index {steps.index[0]}" + (f" of machine {machine}" if machine else "")
 
@@ -188,10 +204,10 @@ smr_rule = partial(rule, Machines)
 
 @smr_rule("smr.slot-agreement", "applied command", method="commands applied, by index")
 def slot_agreement(machines: Machines) -> Finding:
-    """No two copies apply different commands at the same index."""
+    """No two replicas apply different commands at the same index."""
     applied = machines.in_file_order(machines.steps[machines.applied])
 
-    def describe(alike: Steps) -> Violation:
+    def describe(alike: ReplicaSteps) -> Violation:
         _, pair = first_difference(alike, "command")
         commands = [machines.value("smr.command", at) for at in pair.at]
         names, index = [machines.name(at) for at in pair.at], pair.index[0]
@@ -212,11 +228,11 @@ def slot_agreement(machines: Machines) -> Finding:
 
 @smr_rule("smr.state", "state", method="digests of states, by index")
 def state(machines: Machines) -> Finding:
-    """All copies have the same state after the same index."""
+    """All replicas have the same state after the same index."""
     steps = machines.in_file_order(machines.steps)
     states = steps[(steps.index >= 0) & (steps.state >= 0)]
 
-    def describe(alike: Steps) -> Violation:
+    def describe(alike: ReplicaSteps) -> Violation:
         _, pair = first_difference(alike, "state")
         digests, names = ([f(at) for at in pair.at] for f in (partial(machines.value, "smr.state"), machines.name))
         same = bool(pair.command[0] == pair.command[1] >= 0)
@@ -239,7 +255,7 @@ def state(machines: Machines) -> Finding:
 
 @smr_rule("smr.prefix", "applied command", method="each command applied, against the state before it")
 def prefix(machines: Machines) -> Finding:
-    """A copy applies command i + 1 only to the state after command i."""
+    """A replica applies command i + 1 only to the state after command i."""
     chosen = np.flatnonzero(machines.applied & (machines.index_before >= 0))
     known, before = machines.steps[chosen], machines.index_before[chosen]
 
@@ -259,13 +275,13 @@ def prefix(machines: Machines) -> Finding:
 
     reasons = machines.without_index("command")
     if machines.applied.any() and not len(known):
-        reasons += ("the state before a command is not recorded anywhere (smr.index)",)
+        reasons += (Statement(Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"),)
     return every(known, answer(known.index == before + 1), describe, reasons=reasons, rests_on=machines.rests_on)
 
 
 @smr_rule("smr.exactly-once", "applied request", method="requests executed, by process and by what its state contains")
 def exactly_once(machines: Machines) -> Finding:
-    """A copy executes no client's request that its state already contains."""
+    """A replica never executes a client request that its state already contains."""
     steps = machines.steps
     of_client = machines.applied & (steps.request >= 0)
     if not of_client.any():
@@ -292,7 +308,9 @@ def exactly_once(machines: Machines) -> Finding:
                    "restarted": len(restarts) > 0},
         )  # fmt: skip
 
-    assumed = "every command applied was executed (assumed: smr.executed is not recorded)"
+    assumed = Statement(
+        Assumed.CONVENTION, "every command applied was executed (assumed: smr.executed is not recorded)"
+    )
     return Finding(
         int(of_client.sum()), range(len(repeated)), describe, reasons=machines.without_index("command"),
         rests_on=machines.rests_on + (assumed,) * (not is_recorded(machines.execution, "smr.executed")),
@@ -300,17 +318,17 @@ def exactly_once(machines: Machines) -> Finding:
 
 
 def _executed_again(machines: Machines, executed: Bool) -> Int64:
-    """For each step the earlier one whose request it executes again, while the state contains it; -1: none."""
+    """For each step, the earlier step whose request it repeats while the state still contains it; -1 if none."""
     steps, applied, n = machines.steps, machines.applied, len(machines.steps)
-    # After a restart that does not say from which state, it is the one before the next command applied
+    # A restart that does not state its index resumes just before the next applied command.
     following = np.minimum.accumulate(np.where(applied, np.arange(n), n)[::-1])[::-1]
     there = np.minimum(following, n - 1)
-    recovered = np.where((following < n) & (steps.copy[there] == steps.copy), steps.index[there] - 1, 1 << 62)
+    recovered = np.where((following < n) & (steps.replica[there] == steps.replica), steps.index[there] - 1, 1 << 62)
     state = np.where(steps.restart & (steps.index < 0), recovered, steps.index)
     chosen = np.flatnonzero(executed | (~applied & ((steps.index >= 0) | steps.restart)))
-    request = np.where(executed, steps.codes("copy", "request"), -1)[chosen]
+    request = np.where(executed, steps.codes("replica", "request"), -1)[chosen]
     again, earlier = np.empty(len(chosen), np.int64), np.full(n, -1)
     loops = kernels("smr", work=len(machines.rows))
-    loops.executed_again(steps.copy[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again)
+    loops.executed_again(steps.replica[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again)
     earlier[chosen[again >= 0]] = chosen[again[again >= 0]]
     return earlier

@@ -1,6 +1,6 @@
 """The system model of a run: how timely its network was, and which processes failed in which way.
 
-Models of time after Dwork, Lynch & Stockmeyer 1988; kinds of failure after Hadzilacos & Toueg 1994, section 2.
+The timing models follow Dwork, Lynch & Stockmeyer 1988, and the kinds of failure Hadzilacos & Toueg 1994, section 2.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ import numpy as np
 
 from tracekit.base.arrays import unique
 from tracekit.base.words import count, listed
-from tracekit.checks.timing import Delays, fit
+from tracekit.checks.timing import PARTIAL_SYNCHRONY, SYNCHRONY, Delays, fit
 from tracekit.execution import Execution
 from tracekit.rules.rule import Finding, rule
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import NEMESIS, Kind
 
 NETWORKS = {"sync": "synchronous", "partial-sync": "partially synchronous", "async": "asynchronous"}
-FITTING = {"synchrony": "synchronous", "partial synchrony": "partially synchronous"}
+FITTING = {SYNCHRONY: "synchronous", PARTIAL_SYNCHRONY: "partially synchronous"}
 
 OMISSIONS = ("fault.send-omission", "fault.receive-omission")
 BYZANTINE = ("fault.byzantine",)
@@ -27,7 +27,7 @@ LINKS = (
     "fault.loss", "fault.drop", "fault.partition", "fault.one-way-partition", "fault.flapping-partition",
     "start-partition",
 )  # fmt: skip
-"""Faults that are no process's: whatever it sends, the network may lose."""
+"""Faults of the network rather than of a process."""
 
 
 class Faults(Timeline):
@@ -35,21 +35,21 @@ class Faults(Timeline):
 
     names_from = ("peer", "fault.process")
 
-    def struck(self, events: Sequence[str]) -> list[str]:
-        """The processes that faults of some names are about."""
+    def affected_by(self, events: Sequence[str]) -> list[str]:
+        """The processes that faults with these names affect."""
         at = np.flatnonzero(self.named(*events))
         codes = unique(self.texts("fault.process", lambda name: self.codes.get(name, -1), at))
         return [self.names[code] for code in codes if code >= 0]
 
     @property
     def crashed(self) -> list[str]:
-        """Those that crashed, or were killed."""
+        """The processes that crashed or were killed."""
         recorded = [self.names[code] for code in unique(self.process[self.kind(Kind.CRASH)])]
-        return list(dict.fromkeys([*recorded, *self.struck(("fault.kill",))]))
+        return list(dict.fromkeys([*recorded, *self.affected_by(("fault.kill",))]))
 
     @property
     def most_down(self) -> int | None:
-        """How many were down at one time, at most; None where events of several processes have no order."""
+        """The most processes that were down at once; None if the events of different processes have no order."""
         if not len(self.time_rank):
             return None
         change = self.kind(Kind.CRASH).astype(np.int64) - self.kind(Kind.RESTART)
@@ -58,7 +58,7 @@ class Faults(Timeline):
 
 
 def _failed(execution: Execution) -> bool:
-    """Whether anything is recorded to have failed, beside what some process did."""
+    """Whether the run records a failure, and has events of a process other than the nemesis."""
     trace = execution.trace
     others = trace.process != trace.process_code(NEMESIS)
     return bool(others.any() and trace.is_kind(Kind.CRASH, Kind.FAULT).any())
@@ -72,7 +72,7 @@ def system_model(f: Faults) -> Finding:
     measured = FITTING[fit(delays)["fits"]] if len(delays.arrivals) else None
     declared = NETWORKS.get(run.network or "")
     processes = run.n or len([name for name in f.names if name != NEMESIS])
-    failed = {"crashed": f.crashed, "omitted messages": f.struck(OMISSIONS), "Byzantine": f.struck(BYZANTINE)}
+    failed = {"crashed": f.crashed, "omitted messages": f.affected_by(OMISSIONS), "Byzantine": f.affected_by(BYZANTINE)}
     links = [name.removeprefix("fault.") for name in LINKS if f.named(name).any()]
     facts: dict[str, Any] = {
         "network_declared": declared, "delays_fit": measured, "processes": processes, "tolerated": run.f,
@@ -82,17 +82,18 @@ def system_model(f: Faults) -> Finding:
 
 
 def _remark(facts: Mapping[str, Any]) -> str:
-    """``asynchronous network that lost messages; 2 of 5 processes crashed; the protocol tolerates 2``."""
+    """Summarizes it: ``asynchronous network that lost messages; 2 of 5 processes crashed``."""
     network = facts["network_declared"] or (f"{facts['delays_fit']} (by its delays)" if facts["delays_fit"] else "")
     lost = " that lost messages" if facts["links"] else ""
-    said = f"{network} network{lost}; ".lstrip() if network or lost else ""
+    prefix = f"{network} network{lost}; ".lstrip() if network or lost else ""
     ways = {way: len(names) for way, names in facts["failed"].items() if names}
     if not ways:
-        return f"{said}no process failed"
+        return f"{prefix}no process failed"
     verb = "were " if ways.get("Byzantine", 0) > 1 else "was "
-    how = [f"{number} {verb if way == 'Byzantine' else ''}{way}" for way, number in ways.items()]
-    how[0] = how[0].replace(" ", f" of {count(facts['processes'], 'process')} ", 1)
+    numbers = [str(number) for number in ways.values()]
+    numbers[0] += f" of {count(facts['processes'], 'process')}"
+    how = [f"{number} {verb if way == 'Byzantine' else ''}{way}" for number, way in zip(numbers, ways, strict=True)]
     if ways.get("crashed", 0) > 1 and facts["most_down"]:
         how[0] += f" (at most {facts['most_down']} at one time)"
-    bears = "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
-    return f"{said}{listed(how)}{bears}"
+    tolerance = "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
+    return f"{prefix}{listed(how)}{tolerance}"

@@ -42,7 +42,7 @@ def test_the_critical_path(request: tuple[dict[int, tuple[int, int]], dict[int, 
 
 
 def test_a_server_with_another_clock_lies_within_its_call() -> None:
-    spans = {0: Timed(0, 100), 1: Timed(10, 90), 2: Timed(1010, 1070, answers=True), 3: Timed(1020, 1060)}
+    spans = {0: Timed(0, 100), 1: Timed(10, 90), 2: Timed(1010, 1070, serves_call=True), 3: Timed(1020, 1060)}
     shares = critical_path(spans, {0: [1], 1: [2], 2: [3]}, [0])
     assert [shares[s].own for s in range(4)] == [20, 20, 20, 40]
     assert (shares[3].start, shares[3].end) == (30, 70)

@@ -1,8 +1,7 @@
 """Where the time of a request went: the chain of spans that its end had to wait for.
 
-Zhang et al. 2022, "CRISP: Critical Path Analysis of Large-Scale Microservice Architectures" (USENIX ATC): read
-backwards, a span waited for the child that ended last, before that for the one that ended last before that one began,
-and so on.
+Read backwards, a span waited for the child that ended last, then for the one that ended last before that child began,
+and so on (Zhang et al. 2022, "CRISP: Critical Path Analysis of Large-Scale Microservice Architectures", USENIX ATC).
 """
 
 from __future__ import annotations
@@ -14,16 +13,16 @@ from tracekit.base.immutable import immutable_value
 
 @immutable_value
 class Timed:
-    """A span of a request: when it began and ended, and whether its caller waited for it as for an answer."""
+    """When a span began and ended, and whether it serves a call whose client waits for the response."""
 
     start: int
     end: int
-    answers: bool = False
+    serves_call: bool = False
 
 
 @immutable_value
 class Share:
-    """What a span has of the path: when it was on it (by its caller's clock), and the time that was its own."""
+    """A span's part of the path: when it was on it, by its caller's clock, and how much of that time was its own."""
 
     start: int
     end: int
@@ -33,14 +32,13 @@ class Share:
 def critical_path(
     spans: Mapping[int, Timed], children: Mapping[int, Sequence[int]], chain: Sequence[int]
 ) -> dict[int, Share]:
-    """The spans that the end of the last one of `chain` waited for. O(n log n).
+    """The spans that the end of the last span of `chain` waited for. O(n log n).
 
-    chain: the request's first span; where it only set off what mattered, the spans that caused each other behind it.
+    A child that outlives its parent was not waited for, unless it serves a call: a client that timed out waited until
+    then. A server whose clock puts it outside its call is centred in that call. The spans' own times add up to the
+    total duration, except for time between the spans of a chain, such as time in a queue.
 
-    A child that goes on after its parent has ended was not waited for, unless it is the server of a call: a client that
-    timed out waited for it until then. A server whose clock puts it outside of the call that it answers is taken to lie
-    in the middle of it. The own times add up to the duration of the whole; between the spans of a chain may lie time
-    that was nobody's, as in a queue.
+    chain: the request's root span. If that only started the real work, the spans that led to it follow.
     """
     shares: dict[int, Share] = {}
     chained = set(chain)
@@ -52,11 +50,11 @@ def critical_path(
     while waiting:
         span, start, end, shift = waiting.pop()
         until, own = end, 0
-        placed = [(child, *_placed(spans[child], spans[span], shift)) for child in children.get(span, ())]
+        placed = [(child, *_align(spans[child], spans[span], shift)) for child in children.get(span, ())]
         for child, begun, ended, moved in sorted(placed, key=lambda p: (-p[2], p[1], p[0])):
             begun = max(begun, start)
             if span not in chained or span == chain[-1]:
-                awaited = spans[child].answers or spans[child].end <= spans[span].end
+                awaited = spans[child].serves_call or spans[child].end <= spans[span].end
                 ended = min(ended, end) if awaited else ended
             if begun < ended <= until and child not in shares and child not in chained:
                 own += until - ended
@@ -66,10 +64,10 @@ def critical_path(
     return shares
 
 
-def _placed(child: Timed, parent: Timed, shift: int) -> tuple[int, int, int]:
-    """When a child began and ended on the clock of the request's first span, and by how much its own clock differs."""
+def _align(child: Timed, parent: Timed, shift: int) -> tuple[int, int, int]:
+    """A child's start and end on the root span's clock, and the offset of its own clock."""
     inside = parent.start <= child.start and child.end <= parent.end
     room = (parent.end - parent.start) - (child.end - child.start)
-    if child.answers and not inside and room >= 0:
+    if child.serves_call and not inside and room >= 0:
         shift += parent.start + room // 2 - child.start
     return child.start + shift, child.end + shift, shift

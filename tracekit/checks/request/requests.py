@@ -1,4 +1,4 @@
-"""Requests as their spans record them: who called whom, how long it took, what failed."""
+"""Requests as their spans record them: who called whom, how long it took, and what failed."""
 
 from __future__ import annotations
 
@@ -21,12 +21,13 @@ def spans_recorded(execution: Execution) -> bool:
 
 
 class Requests:
-    """Spans, each numbered by its place among the events `span.start`. A request is a span that no recorded one caused,
-    with all that it caused.
+    """The spans of a run, numbered in the order of their `span.start` events.
+
+    A request is a span with no recorded cause, together with everything that it caused.
 
     Attributes
     ----------
-    begin, finish: int64, shape (n,): the rows of their events; finish: -1 where a span has no end.
+    begin, finish: int64, shape (n,): the rows of each span's events. `finish` is -1 if the span has no end.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -34,12 +35,12 @@ class Requests:
         self.begin, self.finish = span_rows(self.trace)
 
     def codes(self, name: str, rows: Int64) -> Int64:
-        """The values of a text column as numbers; -1 where absent."""
+        """A column of strings as codes; -1 where absent."""
         return text_codes(self.trace, name, rows)
 
     @cached_property
     def family(self) -> Family:
-        """Who caused what."""
+        """Which span caused which."""
         parent = self.codes("span.parent", self.begin)
         ids, parents = self.trace.get("span.id"), self.trace.get("span.parent")
         assert ids is not None, "the checks need it"
@@ -57,12 +58,12 @@ class Requests:
 
     @cached_property
     def start(self) -> Int64:
-        """Shape (n,): when each began, in ns."""
+        """Shape (n,): when each span began, in ns."""
         return self._time(self.begin)
 
     @cached_property
     def end(self) -> Int64:
-        """Shape (n,): when each ended; its beginning where that is not recorded."""
+        """Shape (n,): when each span ended; its start if that is not recorded."""
         return np.where(self.finish >= 0, self._time(self.finish), self.start)
 
     def _time(self, rows: Int64) -> Int64:
@@ -73,13 +74,13 @@ class Requests:
 
     @cached_property
     def took(self) -> Int64:
-        """Shape (n,): how long each lasted, in ns; 0 where its end is not recorded."""
+        """Shape (n,): how long each span lasted, in ns; 0 if its end is not recorded."""
         took: Int64 = np.maximum(self.end - self.start, 0)
         return took
 
     @cached_property
     def failed(self) -> Bool:
-        """Shape (n,): those that ended in an error."""
+        """Shape (n,): the spans that ended in an error."""
         status = self.trace.get("span.status")
         if status is None or status.texts is None:
             return np.zeros(len(self.begin), np.bool_)
@@ -88,46 +89,46 @@ class Requests:
 
     @cached_property
     def roots(self) -> Int64:
-        """The spans that stand for requests, in order of time."""
+        """The root span of each request, in time order."""
         return np.flatnonzero(self.family.caused_by < 0)
 
     @cached_property
     def is_call(self) -> Bool:
-        """Shape (n,): those by which a process asked another one for something."""
+        """Shape (n,): the spans in which a process calls another."""
         kind = self.family.kind
         called: Bool = (kind == SpanKind.CLIENT) | (kind == SpanKind.PRODUCER)
         return called
 
-    # Words
+    # Descriptions
 
     def event(self, span: int) -> str:
         """The public name of the event that begins a span."""
         return self.trace.event(int(self.begin[span]))
 
     def text(self, name: str, span: int, at_end: bool = False) -> str:
-        """What a text column says of a span; empty where it says nothing."""
+        """A span's value in a column, as a string; empty if it has none."""
         column, row = self.trace.get(name), int((self.finish if at_end else self.begin)[span])
         value = None if column is None or row < 0 else column.at(row)
         return "" if value is None else str(value)
 
     def name(self, span: int) -> str:
-        """``bank POST /pay``."""
+        """Names a span: ``bank POST /pay``."""
         return f"{self.service(span)} {self.text('span.name', span) or 'a span'}"
 
     def service(self, span: int) -> str:
-        """``bank``; where it is not recorded, the process."""
+        """A span's service, such as ``bank``, or its process if no service is recorded."""
         return self.text("span.service", span) or self.process(span)
 
     def error(self, span: int) -> str:
-        """``bank POST /pay: card declined``."""
+        """Names a span with its error: ``bank POST /pay: card declined``."""
         why = self.text("span.error", span, at_end=True) or self.text("error.type", span)
         return f"{self.name(span)}: {why}" if why else self.name(span)
 
     def process(self, span: int) -> str:
-        """Where it happened: ``bank/2``."""
+        """A span's process: ``bank/2``."""
         return self.trace.processes[int(self.trace.process[self.begin[span]])]
 
     def column(self, name: str) -> Column | None:
-        """The attributes of one name, a row for each span."""
+        """One attribute, with a row for each span."""
         column = self.trace.get(name)
         return None if column is None else column.take(self.begin)

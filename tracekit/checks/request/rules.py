@@ -1,4 +1,4 @@
-"""What an operator asks of requests: which were slow or failed and why, and what is odd about how they went."""
+"""What an operator asks about requests: which were slow or failed and why, and what was odd about them."""
 
 from __future__ import annotations
 
@@ -18,21 +18,21 @@ from tracekit.order.spans import combined, roots
 from tracekit.results import CheckResult, Violation
 from tracekit.rules.check import check
 
-LISTED, KEPT = 3, 20
-"""Kinds of things that a line names, and that the facts have; the others are counted."""
-CALLER = ("peer.service", "client.address", "net.peer.name", "net.peer.ip", "http.client_ip")
-"""Attributes by which a server says who called it."""
-ASKED = (
+MAX_LISTED, MAX_KEPT = 3, 20
+"""How many groups a remark names, and how many the facts keep. The rest are only counted."""
+CALLER_FIELDS = ("peer.service", "client.address", "net.peer.name", "net.peer.ip", "http.client_ip")
+"""Attributes in which a server names its caller."""
+QUERY_FIELDS = (
     "db.query.text", "db.statement", "url.full", "http.url", "url.path", "http.target", "messaging.message.id",
     "cassandra.query", "sql.query",
 )  # fmt: skip
-"""Attributes that say what a call asked for, to the letter; names of spans leave out what differs."""
+"""Attributes that say exactly what a call asked for. Span names leave out the parts that vary."""
 
 Measure = Callable[[Requests], tuple[str, Mapping[str, Any], tuple[Violation, ...]]]
 
 
 def measure(name: str) -> Callable[[Measure], Callable[[Execution, Options], CheckResult]]:
-    """Registers a measurement of requests: its line, its facts, and what there is to see. It never fails."""
+    """Registers a measurement of requests. It returns a remark, facts and pictures, and never fails."""
 
     def register(function: Measure) -> Callable[[Execution, Options], CheckResult]:
         @wraps(function)
@@ -70,12 +70,12 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
 def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """Which requests failed, and at which spans the errors began."""
     failed = r.roots[r.failed[r.roots]]
-    inner = np.zeros(len(r.begin), np.bool_)  # an error that a child had before is not the first
+    inner = np.zeros(len(r.begin), np.bool_)  # A span whose child failed is not where the error began.
     parents = r.family.caused_by[r.failed]
     inner[parents[parents >= 0]] = True
     first = np.flatnonzero(r.failed & ~inner)
     in_request = r.failed[_request(r)[first]]
-    causes, others = (_counted(r, some, r.error) for some in (first[in_request], first[~in_request]))
+    causes, others = (_count_by(r, some, r.error) for some in (first[in_request], first[~in_request]))
     facts = {"requests": len(r.roots), "failed": len(failed), "errors": int(r.failed.sum()),
              "first": r.event(failed[0]) if len(failed) else None, "causes": dict(causes)}  # fmt: skip
     remark = []
@@ -93,20 +93,20 @@ def parents(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     missing = np.flatnonzero((r.family.parent != -1) & (r.family.caused_by < 0))
     if not len(missing):
         return "", {"missing": 0}, ()
-    columns = [column for name in CALLER if (column := r.trace.get(name)) is not None]
+    columns = [column for name in CALLER_FIELDS if (column := r.trace.get(name)) is not None]
 
     def ends(span: int) -> str:
         caller = next((str(v) for column in columns if (v := column.at(int(r.begin[span]))) is not None), "unknown")
         return f"{r.service(span)} (caller: {caller})"
 
-    by = _counted(r, missing, ends)
+    by = _count_by(r, missing, ends)
     remark = f"{count(len(missing), 'span')} {'names' if len(missing) == 1 else 'name'} a parent that is not recorded"
     return f"{remark}: {_summarize(by)}", {"missing": len(missing), "by": dict(by), "first": r.event(missing[0])}, ()
 
 
 @measure("request.clocks")
 def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
-    """Calls that were received before they were sent: the clocks of the two differ."""
+    """Calls that were received before they were sent, which shows that the two clocks differ."""
     called = np.flatnonzero(r.family.is_remote)
     early = r.start[r.family.caused_by[called]] - r.start[called]
     called, early = called[early > 0], early[early > 0]
@@ -115,11 +115,11 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     by: dict[str, int] = {}
     pairs = combined(*(r.codes("span.service", r.begin[some]) for some in (called, r.family.caused_by[called])))
     order = order_by(-early)
-    for worst in order[np.sort(np.unique(pairs[order], return_index=True)[1])[:KEPT]].tolist():
+    for worst in order[np.sort(np.unique(pairs[order], return_index=True)[1])[:MAX_KEPT]].tolist():
         ends = (r.service(int(s)) for s in (called[worst], r.family.caused_by[called[worst]]))
         by["{} from {}".format(*ends)] = int(early[worst])
     worst_first = sorted(by.items(), key=lambda entry: (-entry[1], entry[0]))
-    remark = listed([f"{ends} by up to {duration(ns)}" for ends, ns in worst_first[:LISTED]])
+    remark = listed([f"{ends} by up to {duration(ns)}" for ends, ns in worst_first[:MAX_LISTED]])
     facts = {"early": len(called), "by_ns": by, "first": r.event(called[0])}
     which = f"{count(len(called), 'call')} {'was' if len(called) == 1 else 'were'} received before being sent"
     return f"{which}, so clocks differ: {remark}", facts, ()
@@ -127,18 +127,18 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
 
 @measure("request.retries")
 def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
-    """Calls made again after they had failed, and how many calls a span made at most."""
+    """Calls that were repeated after a failure, and the most calls that one span made."""
     calls = np.flatnonzero(r.is_call & (r.family.caused_by >= 0))
     if not len(calls):
         return "", {"retries": 0, "fan_out": 0}, ()
     parent = r.family.caused_by[calls]
-    again = calls[retried(combined(parent, _question(r, calls)), r.start[calls], r.end[calls], r.failed[calls])]
+    again = calls[retried(combined(parent, _query_codes(r, calls)), r.start[calls], r.end[calls], r.failed[calls])]
     fan_out = np.bincount(parent)
     widest = int(np.argmax(fan_out))
     facts = {"retries": len(again), "fan_out": int(fan_out[widest]), "widest": r.event(widest),
              "first": r.event(again[0]) if len(again) else None}  # fmt: skip
     remark = (
-        f"{count(len(again), 'call')} tried again after a failure: {_summarize(_counted(r, again, r.name))}"
+        f"{count(len(again), 'call')} tried again after a failure: {_summarize(_count_by(r, again, r.name))}"
         if len(again)
         else ""
     )
@@ -147,7 +147,7 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
 
 
 def retried(group: Int64, start: Int64, end: Int64, failed: Bool) -> Bool:
-    """Which calls began after the one before them in their group had ended in an error."""
+    """Which calls began after the previous one in their group had ended in an error."""
     order = order_by(group, start)
     before, after = order[:-1], order[1:]
     again = np.zeros(len(group), np.bool_)
@@ -157,15 +157,15 @@ def retried(group: Int64, start: Int64, end: Int64, failed: Bool) -> Bool:
 
 @measure("request.repeated")
 def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
-    """Requests in which a service asked for the same thing again, though it had got it."""
-    columns = [column for name in ASKED if name in r.trace and (column := r.trace.get(name)) is not None]
-    said = np.zeros(len(r.begin), np.bool_)
+    """Requests in which a service asked for something that it had already received."""
+    columns = [column for name in QUERY_FIELDS if name in r.trace and (column := r.trace.get(name)) is not None]
+    has_query = np.zeros(len(r.begin), np.bool_)
     for column in columns:
-        said |= column.present[r.begin]
-    calls = np.flatnonzero(r.is_call & said & ~r.failed)
+        has_query |= column.present[r.begin]
+    calls = np.flatnonzero(r.is_call & has_query & ~r.failed)
     if not len(calls):
         return "", {"repeated": 0}, ()
-    what = combined(_request(r)[calls], _question(r, calls), r.codes("server.address", r.begin[calls]))
+    what = combined(_request(r)[calls], _query_codes(r, calls), r.codes("server.address", r.begin[calls]))
     _, first, times = np.unique(what, return_index=True, return_counts=True)
     several = np.flatnonzero(times > 1)
     if not len(several):
@@ -178,9 +178,9 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     return f"{remark}, most often {r.name(span)}: {times[most]:,} times (first: {r.event(span)})", facts, ()
 
 
-def _question(r: Requests, calls: Int64) -> Int64:
-    """The same number for calls in which one service asks for the same thing. HTTP calls are all named ``GET``."""
-    names = ("span.service", "span.name", *(name for name in ASKED if name in r.trace))
+def _query_codes(r: Requests, calls: Int64) -> Int64:
+    """A code that is equal for calls in which a service asks for the same thing. HTTP calls may all be named GET."""
+    names = ("span.service", "span.name", *(name for name in QUERY_FIELDS if name in r.trace))
     return combined(*(r.codes(name, r.begin[calls]) for name in names))
 
 
@@ -193,25 +193,25 @@ def _requests(execution: Execution) -> Int64:
     return roots(execution.derive(Requests).family.caused_by)[0]
 
 
-def _counted(r: Requests, spans: Int64, words: Callable[[int], str]) -> Sequence[tuple[str, int]]:
-    """What spans have in common, most frequent first. Of equal ones only one is put into words."""
+def _count_by(r: Requests, spans: Int64, words: Callable[[int], str]) -> Sequence[tuple[str, int]]:
+    """Counts spans by their description, most frequent first. Only one span of each group is described."""
     rows = r.begin[spans]
     ends = np.where(r.finish[spans] >= 0, r.finish[spans], rows)
-    said = [r.codes(name, rows) for name in (*CALLER, "error.type") if name in r.trace]
+    attributes = [r.codes(name, rows) for name in (*CALLER_FIELDS, "error.type") if name in r.trace]
     kinds = combined(
-        *(r.codes(name, rows) for name in ("span.service", "span.name")), r.codes("span.error", ends), *said
+        *(r.codes(name, rows) for name in ("span.service", "span.name")), r.codes("span.error", ends), *attributes
     )
     _, first, times = np.unique(kinds, return_index=True, return_counts=True)
-    found: Counter[str] = Counter()
+    counts: Counter[str] = Counter()
     for k in order_by(-times)[:1000].tolist():
-        found[words(int(spans[first[k]]))] += int(times[k])
-    common = found.most_common(KEPT)
+        counts[words(int(spans[first[k]]))] += int(times[k])
+    common = counts.most_common(MAX_KEPT)
     rest = len(spans) - sum(number for _, number in common)
     return common + [("others", rest)] * (rest > 0)
 
 
 def _summarize(counted: Sequence[tuple[str, int]]) -> str:
-    """``5 × bank POST /pay: card declined, 2 others``."""
-    parts = [f"{number:,} × {what}" for what, number in counted[:LISTED]]
-    rest = sum(number for _, number in counted[LISTED:])
+    """Summarizes counts: ``5 × bank POST /pay: card declined, 2 others``."""
+    parts = [f"{number:,} × {what}" for what, number in counted[:MAX_LISTED]]
+    rest = sum(number for _, number in counted[MAX_LISTED:])
     return ", ".join([*parts, *([count(rest, "other")] if rest else [])])
