@@ -112,8 +112,8 @@ def compare(history: Sequence[Txn], workload: str) -> dict[str, CheckResult]:
         told = f"{level}: {result.verdict} {result.reasons} {result.violations[:1]}\n" + "\n".join(map(str, history))
         json.dumps(result.to_json())
         if result.verdict is Verdict.UNKNOWN:
-            vague = workload == "guards" or not (workload in EXACT or LEVELS[level].strong)
-            assert vague or not any(txn.outcome == "ok" for txn in history), told
+            ambiguous = workload == "guards" or not (workload in EXACT or LEVELS[level].strong)
+            assert ambiguous or not any(txn.outcome == "ok" for txn in history), told
             continue
         defined = LEVELS[level].strong or workload in (*EXACT, "repeated values")
         if result.verdict is Verdict.HOLDS:

@@ -194,3 +194,15 @@ def test_a_long_list_shows_the_elements_whose_order_it_proves() -> None:
 def test_a_later_append_of_the_reader_anywhere_in_the_list() -> None:
     found = judged("a: append x 1; b: r x [2,1], append x 2", "read-uncommitted")
     assert [violation.anomaly for violation in found.violations] == ["future-read"]
+
+
+def test_the_worked_example_of_the_cycle_search() -> None:
+    skew = "a: r x null, r y null, w x 1; b: r x null, r y null, w y 1"
+    assert judged(skew, "snapshot").verdict is Verdict.HOLDS
+    assert [violation.anomaly for violation in judged(skew, "serializable").violations] == ["G2-item"]
+
+
+def test_the_worked_example_of_the_causal_sweep() -> None:
+    text = "a: w x 1; a: w x 2; b: r x 2, w y 1; c: r y 1, r x 1"
+    assert judged(text, "read-atomic").verdict is Verdict.HOLDS
+    assert [violation.anomaly for violation in judged(text, "causal").violations] == ["causality-violation"]

@@ -29,7 +29,7 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     pairs, asked = (np.array([random.choice(n, 2, replace=False) for _ in range(size)]) for size in (250, 600))
 
     ours, theirs = Graph(Nodes(n), edges(Kind.WW, *pairs.T), Budget(60)), nx.DiGraph(pairs.tolist())
-    through = np.flatnonzero(ours.tangle != NONE)
+    through = np.flatnonzero(ours.scc_of_edge != NONE)
     assert through.tolist() == [k for k, (tail, head) in enumerate(pairs) if nx.has_path(theirs, head, tail)]
     lengths = [len(cycle) for cycle in ours.cycles(through, np.ones(len(pairs), np.bool_), 10**6)]
     assert lengths == [1 + nx.shortest_path_length(theirs, head, tail) for tail, head in pairs[through]]

@@ -72,7 +72,7 @@ def test_a_scan_must_find_rows_that_nobody_changes() -> None:
 
 
 def test_too_many_scans_are_set_aside(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(scans, "MOST", 20)
+    monkeypatch.setattr(scans, "MAX_READS", 20)
     assert "beyond the limit" in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
 
 

@@ -1,4 +1,4 @@
-"""Choices: dependencies of which only some must hold. With a graph they make a polygraph (Papadimitriou 1979)."""
+"""Sets of dependencies of which only some must hold. With a graph, they form a polygraph (Papadimitriou 1979)."""
 
 from __future__ import annotations
 
@@ -13,13 +13,14 @@ from tracekit.isolation.relations import Edges
 
 @immutable
 class Choices:
-    """Each choice has options, of which it needs some; an option is one edge, or two that hold together.
+    """Choices between options. An option is one edge, or two edges that hold together.
 
     Attributes
     ----------
-    edges: of all options. option: shape (edges,): the one that each belongs to.
-    choice: shape (options,): the one that each belongs to.
-    needed, at: shape (choices,): how many options must hold, and the step that demands it.
+    edges: the edges of all options.
+    option: shape (edges,): the option that each edge belongs to.
+    choice: shape (options,): the choice that each option belongs to.
+    needed, at: shape (choices,): how many options must hold, and the step that requires it.
     """
 
     edges: Edges
@@ -33,18 +34,18 @@ class Choices:
 
     @classmethod
     def either(cls, at: Int64, *alternatives: Edges) -> Choices:
-        """A choice for each step: the edge in its row of one of the alternatives."""
+        """One choice for each step, between the edges in its row of the alternatives."""
         choice = np.tile(np.arange(len(at)), len(alternatives))
         return cls(sum(alternatives[1:], alternatives[0]), np.arange(len(choice)), choice, np.ones_like(at), at)
 
     @classmethod
     def single(cls, at: int, edges: Edges, option: Int64, needed: int = 1) -> Choices:
-        """One choice. option: of each edge, numbered from 0."""
+        """A single choice. option: the option of each edge, numbered from 0."""
         return cls(edges, option, np.zeros(option.max(initial=-1) + 1, np.int64), np.array([needed]), np.array([at]))
 
     @classmethod
     def joined(cls, parts: Sequence[Choices]) -> Choices:
-        """The choices of all parts, of which there is at least one."""
+        """Concatenates one or more sets of choices."""
         options, choices = np.cumsum([(0, 0), *((len(part.choice), len(part)) for part in parts[:-1])], axis=0).T
         return cls(
             Edges(*map(np.concatenate, zip(*(part.edges.columns.values() for part in parts), strict=True))),
@@ -55,17 +56,17 @@ class Choices:
         )
 
     def best(self, cost: Int64) -> Bool:
-        """Shape (options,): the cheapest ones of each choice, as many as it needs; of equals the first."""
+        """Shape (options,): as many of the cheapest options as each choice needs. Ties go to the first."""
         order = order_by(self.choice, cost)
         choice, chosen = self.choice[order], np.zeros(len(order), np.bool_)
         chosen[order] = np.arange(len(order)) - np.searchsorted(choice, choice) < self.needed[choice]
         return chosen
 
     def pruned(self, impossible: Bool) -> tuple[Edges, Choices]:
-        """Without some edges: those that must then hold, and the choices that are left (Tan et al. 2020, 3.3).
+        """Removes impossible edges. Returns the edges that this forces, and the open choices (Tan et al. 2020, 3.3).
 
-        A choice with too few options left takes impossible ones, so that a cycle shows it. One that never had enough
-        stays.
+        A choice with too few options left takes impossible ones, so that a cycle shows the conflict. A choice that
+        never had enough options stays open.
         """
         dead = np.bincount(self.option[impossible], minlength=len(self.choice))
         alive, offered = (np.bincount(some, minlength=len(self)) for some in (self.choice[dead == 0], self.choice))

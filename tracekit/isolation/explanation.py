@@ -1,4 +1,4 @@
-"""Anomalies and cycles in words. Transactions are called T1, T2, ... in the order in which they are listed."""
+"""Describes anomalies and cycles. Transactions are named T1, T2, ... in the order in which they are listed."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from tracekit.isolation.versions import Versions
 from tracekit.results import Violation
 from tracekit.rules import witness
 
-STEPS = 20
-"""Where the transactions of a finding have more steps together, only those that matter are printed."""
-TRANSACTIONS = 24
-"""Of a longer cycle, the middle is left out."""
+MAX_STEPS = 20
+"""If the transactions of a finding have more steps than this in total, only the relevant ones are shown."""
+MAX_TRANSACTIONS = 24
+"""The middle of a longer cycle is left out."""
 
 SENTENCES: Mapping[str, str] = {
     "thin-air-read": "Thin-air read: {who} {did}, but no transaction wrote that.",
@@ -40,7 +40,7 @@ SENTENCES: Mapping[str, str] = {
     "lost-update": "Lost update: {other} {also}, and {who} read the same version. Both changed it and committed, so "
     "one changed a version that it had not seen.",
 }
-"""Anomalies that two steps show, the gravest first."""
+"""The anomalies that two steps prove, most severe first."""
 
 PATTERNS: Mapping[str, str] = {
     "dirty write": "the writes of {all} took effect in contradicting orders",
@@ -55,17 +55,17 @@ PATTERNS: Mapping[str, str] = {
     "phantom": "a scan missed a change of its range that it must have seen",
     "cycle of dependencies": "{first} must come both before and after {last}",
 }
-"""What cycles are commonly called, and what happened. The last transaction is the one that missed a write."""
+"""The common names of cycles, with their descriptions. The last transaction is the one that missed a write."""
 
 
-class _Story:
-    """Some transactions with their names. steps: those that matter."""
+class _WitnessBuilder:
+    """Names some transactions and builds the witness that shows them. steps: the relevant ones."""
 
     def __init__(self, txns: Transactions, shown: Iterable[int], steps: Int64) -> None:
         self.txns, self.steps = txns, steps
         last_mentions = reversed(dict.fromkeys(reversed([int(txn) for txn in shown])))
         self.names = {txn: f"T{number}" for number, txn in enumerate(last_mentions, 1)}
-        self.whole = isin(txns.steps.txn, list(self.names)).sum() <= STEPS
+        self.whole = isin(txns.steps.txn, list(self.names)).sum() <= MAX_STEPS
 
     def who(self, step: int) -> str:
         txn = int(self.txns.steps.txn[step])
@@ -75,9 +75,9 @@ class _Story:
         return f"{self.who(step)} {self.txns.describe(step, *beside)}"
 
     def lines(self, txn: int) -> list[tuple[str, bool]]:
-        """What a transaction did, and whether it matters."""
+        """The description of each step of a transaction, and whether it is relevant."""
         steps = np.flatnonzero(self.txns.steps.txn == txn)
-        shown = steps if self.whole or len(steps) <= 2 else steps[isin(steps, self.steps)][: STEPS // 2]
+        shown = steps if self.whole or len(steps) <= 2 else steps[isin(steps, self.steps)][: MAX_STEPS // 2]
         rest = (
             [(count(len(steps) - len(shown), "other step" if len(shown) else "step"), False)]
             if len(shown) < len(steps)
@@ -90,7 +90,7 @@ class _Story:
         return self.names[txn] + outcome
 
     def sentence(self, edge: Any) -> str:
-        """Why one transaction comes before another."""
+        """Says why one transaction precedes another."""
         tail, head = self.names[edge.tail], self.names[edge.head]
         if edge.kind == Kind.SESSION:
             why = "the same client ran them in this order"
@@ -112,8 +112,8 @@ class _Story:
             for txn in lines
         ]
         ties: dict[tuple[int, int, Statement], dict[str, Any]] = {}
-        for found, lead in ((cycle.edges, ""), (cycle.grounds, "This rests on ")) if cycle else ():
-            for edge in (found[row] for row in np.flatnonzero(isin([found.tail, found.head], list(lines)).all(0))):
+        for group, lead in ((cycle.edges, ""), (cycle.grounds, "This rests on ")) if cycle else ():
+            for edge in (group[row] for row in np.flatnonzero(isin([group.tail, group.head], list(lines)).all(0))):
                 tail, head, text = int(edge.tail), int(edge.head), lead + self.sentence(edge)
                 ends = {"from": txns.event(tail), "to": txns.event(head)}
                 kind = Kind(int(edge.kind)).name.lower()
@@ -125,38 +125,38 @@ class _Story:
         boxes = [
             {"event": txns.event(txn), "name": self.title(txn), "steps": [*map(list, lines[txn])]} for txn in lines
         ]
-        moment = {"picture": "transactions", "transactions": boxes, "edges": list(ties.values())}
-        return witness.violation(txns.execution, anomaly, summary, events, facts=facts, ties=ties, moment=moment)
+        picture = {"picture": "transactions", "transactions": boxes, "edges": list(ties.values())}
+        return witness.violation(txns.execution, anomaly, summary, events, facts=facts, ties=ties, moment=picture)
 
 
 def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation:
-    """One of `SENTENCES`, by the step that is wrong and the one that shows it."""
+    """The violation for one of `SENTENCES`, from the wrong step and the step that proves it wrong."""
     steps = np.array([at if other == NONE else other, at])
     same_key = np.flatnonzero(isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at]))
-    story = _Story(txns, txns.steps.txn[steps], np.append(steps, same_key))
+    builder = _WitnessBuilder(txns, txns.steps.txn[steps], np.append(steps, same_key))
     did, also = txns.describe(at, steps[0]), txns.describe(steps[0], at)
     sentence = SENTENCES[anomaly]
     if anomaly == "thin-air-read" and txns.steps.f[at] != F.READ:
         sentence = "Thin-air read: {who} {did}, but no values that were written allow that."
-    summary = sentence.format(who=story.who(at), did=did, other=story.who(steps[0]), also=also)
-    return story.violation(
+    summary = sentence.format(who=builder.who(at), did=did, other=builder.who(steps[0]), also=also)
+    return builder.violation(
         anomaly, summary, {"key": txns.keys.text(txns.steps.key[at]), "rules_out": ruled_out(anomaly)}
     )
 
 
 def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation:
-    """by_visibility: see `Decision`."""
-    txns, guessed = versions.txns, versions.vague and not (cycle.evident or by_visibility)
+    """The violation for a cycle. by_visibility: see `Decision`."""
+    txns, guessed = versions.txns, versions.ambiguous and not (cycle.evident or by_visibility)
     reads = unique(np.where(cycle.edges.kind == Kind.RW, cycle.edges.at, cycle.edges.to))
-    if guessed and len(reads) == 1:  # one read would have to see a write and to miss it
+    if guessed and len(reads) == 1:  # One read would have to both see and miss a write.
         return of_conflict(txns, reads)
     last = order_by(cycle.edges.kind == Kind.RW, txns.end[cycle.edges.tail])[-1]
     ring = cycle.edges[np.roll(np.arange(len(cycle.edges)), -last - 1)]
-    cycle, every = Cycle(ring, cycle.grounds[: TRANSACTIONS // 3], cycle.evident), ring + cycle.grounds
-    members = np.delete(ring.tail, slice(TRANSACTIONS // 2, max(len(ring) - TRANSACTIONS // 2, 0)))
+    cycle, every = Cycle(ring, cycle.grounds[: MAX_TRANSACTIONS // 3], cycle.evident), ring + cycle.grounds
+    members = np.delete(ring.tail, slice(MAX_TRANSACTIONS // 2, max(len(ring) - MAX_TRANSACTIONS // 2, 0)))
     others = np.stack([cycle.grounds.tail, cycle.grounds.head], axis=1).ravel()
-    story = _Story(txns, [*others, *members], np.concatenate([every.at, every.to, every.via]))
-    names, kind = [story.names[txn] for txn in members.tolist()], kind_of(versions, ring)
+    builder = _WitnessBuilder(txns, [*others, *members], np.concatenate([every.at, every.to, every.via]))
+    names, kind = [builder.names[txn] for txn in members.tolist()], kind_of(versions, ring)
     pattern = _seen_and_missed(ring) if by_visibility and not cycle.evident else _pattern(versions, ring, kind)
     kind += "-realtime" if Kind.REALTIME in every.kind else "-process" if Kind.SESSION in every.kind else ""
     everybody = listed(names) if len(ring) <= 6 else count(len(ring), "transaction")
@@ -172,30 +172,34 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
         summary += " This level includes the order of each client's transactions; snapshot and serializable do not."
     anomaly = pattern.replace(" ", "-") if by_visibility and not cycle.evident else kind
     facts = {"pattern": pattern, "length": len(ring)} | ({"rules_out": ruled_out(kind)} if cycle.evident else {})
-    return story.violation(anomaly, summary, facts, cycle)
+    return builder.violation(anomaly, summary, facts, cycle)
 
 
 def of_conflict(txns: Transactions, steps: Int64) -> Violation:
-    """Steps that no order explains together, with transactions that change their keys."""
-    shown = steps[: TRANSACTIONS // 2]
+    """The violation for steps that no order explains together. It also shows transactions that change their keys."""
+    shown = steps[: MAX_TRANSACTIONS // 2]
     changes = isin(txns.steps.key, txns.steps.key[shown]) & (txns.steps.f != F.READ) & ~txns.failed[txns.steps.txn]
     nearest = np.flatnonzero(changes)
-    nearest = np.sort(nearest[order_by(np.abs(nearest - shown[0]))][: TRANSACTIONS // 3])
-    story = _Story(txns, txns.steps.txn[np.append(nearest, shown)], np.append(nearest, shown))
-    told = [story.did(step) for step in shown[:4].tolist()] + [count(len(steps) - 4, "more step")] * (len(steps) > 4)
-    summary = f"No order of the transactions explains that {listed(told)}. Each order fails in a way of its own, so no "
-    return story.violation("no-commit-order", summary + "single cycle shows it.", {"steps": len(steps)})
+    nearest = np.sort(nearest[order_by(np.abs(nearest - shown[0]))][: MAX_TRANSACTIONS // 3])
+    builder = _WitnessBuilder(txns, txns.steps.txn[np.append(nearest, shown)], np.append(nearest, shown))
+    clauses = [builder.did(step) for step in shown[:4].tolist()] + [count(len(steps) - 4, "more step")] * (
+        len(steps) > 4
+    )
+    summary = (
+        f"No order of the transactions explains that {listed(clauses)}. Each order fails in a way of its own, so no "
+    )
+    return builder.violation("no-commit-order", summary + "single cycle shows it.", {"steps": len(steps)})
 
 
 def _seen_and_missed(ring: Edges) -> str:
-    """One of `PATTERNS`, by how the reader has seen the transaction whose write it missed."""
+    """The entry of `PATTERNS` that says how the reader saw the transaction whose write it missed."""
     if len(ring) > 2:
         return "causality violation"
     return "missed own write" if ring.kind[0] == Kind.SESSION else "fractured read"
 
 
 def _pattern(versions: Versions, ring: Edges, kind: str) -> str:
-    """One of `PATTERNS`."""
+    """The entry of `PATTERNS` that describes a cycle."""
     shape = tuple(Kind(kind).name for kind in ring.kind.tolist())
     if kind in ("G0", "G1c") and ring.kind.max() < Kind.RW:
         return "dirty write" if kind == "G0" else "circular information flow"

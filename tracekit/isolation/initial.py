@@ -1,4 +1,4 @@
-"""What the store held before the recording: as the caller says, or as the first reads show it."""
+"""What the store held before the recording, as the user declares it or the first reads show it."""
 
 from __future__ import annotations
 
@@ -9,20 +9,21 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import at_or, lookup
-from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
 
 ADVICE = "--model rw-register:initial=VALUE or initial=any says how the store began"
 
 
 @immutable
 class Initial:
-    """The values of registers at first.
+    """The initial values of the registers.
 
     Attributes
     ----------
-    values: by key. assumes: what verdicts rest on.
-    known: whether the caller or any read says how the store began; else it is taken to be empty.
-    in_doubt: what was read first may as well be a write that is not recorded.
+    values: the value of each key.
+    assumes: the assumptions that this adds to verdicts.
+    known: whether the user or any read says how the store began. If not, it is assumed empty.
+    in_doubt: whether the first values read could just as well come from unrecorded writes.
     """
 
     values: Int64
@@ -31,14 +32,16 @@ class Initial:
     in_doubt: bool = False
 
 
-def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
-    """Values that were read before anybody wrote them are no violation, but only one for all keys is credible.
+def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initial:
+    """Infers the initial values. O(n log n).
 
-    steps: those on registers. elements: the keys among them that are elements of sets. O(n log n).
+    Reading a value before anybody wrote it is not a violation, but only one such value for all keys is credible.
+
+    steps: the steps on registers. elements: the keys among them that represent elements of sets.
     """
-    values = np.full(len(txns.keys), NIL if txns.began_with is None else txns.began_with)
+    values = np.full(len(txns.keys), NIL if txns.declared_initial is None else txns.declared_initial)
     values[elements] = NIL
-    if txns.began_with is not None:
+    if txns.declared_initial is not None:
         return Initial(values)
     reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
     reads = reads[order_by(txns.end[reads.txn])]
@@ -48,8 +51,8 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
         return Initial(values, known=len(seen) > 0)
     if len(seen) > 1 and not txns.any_initial:
         why = f"with a read of a value that nobody had written; {ADVICE}"
-        txns.set_aside(first.txn[first.value != NIL], why, Why.UNDECLARED)
-    if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # a scan may have seen that a key was absent
+        txns.skip(first.txn[first.value != NIL], why, Why.UNDECLARED)
+    if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # A scan may have seen that a key was absent.
         earliest = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
@@ -58,15 +61,15 @@ def initial_state(txns: Transactions, steps: Steps, elements: Int64) -> Initial:
     return Initial(values, (assumption,), in_doubt=len(seen) > 1 or len(first) == 1)
 
 
-def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:
-    """For some keys a read of the initial value: of nil, else of what nobody wrote, else of what was written later."""
+def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> MicroOps:
+    """For some keys, a read of the initial value. Prefers nil, then unwritten values, then those written later."""
     written, early = _first_written(txns, reads, writes), before_changes(txns, reads, writes)
     unwritten, premature = written == NEVER, txns.committed_by[reads.txn] < written
     shows = early & unwritten
     if txns.any_initial:
         shows = unwritten | (early & premature)
     elif not (reads.value[early & premature] == NIL).any():
-        # No key began empty. Still, a single read of a later write is rather an anomaly; but stores do begin with 0.
+        # No key began empty. A single read of a later write is more likely an anomaly, unless its value is 0.
         some = reads[early & premature]
         if len(unique(some.key)) > 1 or txns.values.matching("^0$")[some.value].any():
             shows = early & premature
@@ -75,20 +78,21 @@ def _first_reads(txns: Transactions, reads: Steps, writes: Steps) -> Steps:
     return reads[shows][order_by(~unwritten[shows], reads.value[shows] != NIL)].first("key")
 
 
-def _first_written(txns: Transactions, reads: Steps, writes: Steps) -> Int64:
-    """For each read: when the first transaction began that wrote its value to its key; `NEVER` if none did."""
+def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
+    """For each read, the earliest start of a transaction that wrote its value to its key, or `NEVER`."""
     began = txns.start
-    if txns.any_initial:  # a guess does no harm: without invocations, the order of the answers will do
+    if txns.any_initial:  # A guess does no harm here, so without invocations the completion times will do.
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
         looked = reads.by("at").first("txn", "key")
         write, read = writes.join(looked, "txn", "key", "value")
         restored = write[looked.at[read] <= writes.at[write]]
-        writes = writes[np.delete(np.arange(len(writes)), restored)]  # who wrote what it had read did not bring it in
+        # Writing back what was read does not introduce the value.
+        writes = writes[np.delete(np.arange(len(writes)), restored)]
     writes = writes[order_by(began[writes.txn])]
     return at_or(began[writes.txn], lookup(txns.pairs(writes), txns.pairs(reads))[0], NEVER)
 
 
-def before_changes(txns: Transactions, reads: Steps, changes: Steps) -> Bool:
+def before_changes(txns: Transactions, reads: MicroOps, changes: MicroOps) -> Bool:
     """Which reads began before any change of their key had committed."""
     changed = np.full(len(txns.keys), NEVER)
     np.minimum.at(changed, changes.key, txns.committed_by[changes.txn])

@@ -1,4 +1,4 @@
-"""The checks `isolation.*`. What they need is imported only where there are transactions: see `verdicts`."""
+"""Registers the checks `isolation.*`. The code in `verdicts` is imported only if there are transactions."""
 
 from __future__ import annotations
 
@@ -22,8 +22,9 @@ class Level:
 
     Attributes
     ----------
-    strong: every transaction reads one state of the store: the latest, or, with `snapshots`, an earlier one.
-    sessions, real_time: that state has the client's earlier transactions; all that had committed before it began.
+    strong: every transaction reads one state of the store: the latest or, with `snapshots`, an earlier one.
+    sessions: that state includes the client's earlier transactions.
+    real_time: it includes every transaction that committed before this one began.
     phantoms: keys that a scan did not return are not protected.
     """
 
@@ -68,13 +69,14 @@ COUNTERPARTS = {
     "consistency.linearizable": "strict-serializable",
     "consistency.sequential": "strong-session-serializable",
 }
-"""What models of single operations are called for transactions. The others come closest to causal."""
+"""The isolation levels that correspond to models of single operations. For the others, causal is closest."""
 
 
 def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
-    """What to run where the caller asked for checks of which none applies by itself.
+    """The checks to run if none of the requested ones applies by itself.
 
-    Levels judge plain operations as transactions of one step. A model cannot judge transactions, and names a level.
+    An isolation level can judge plain operations as one-step transactions. A consistency model cannot judge
+    transactions, so it suggests a level instead.
     """
     names = in_turn(name for name in asked if name.partition(".")[0] in FAMILIES)
     if not names or not len(execution.operations):

@@ -1,4 +1,4 @@
-"""Lists: every read is a prefix of the longest one, which shows the order of versions (Kingsbury & Alvaro 2020, 4)."""
+"""Lists. Every read is a prefix of the longest one, which gives the version order (Kingsbury & Alvaro 2020, 4)."""
 
 from __future__ import annotations
 
@@ -22,28 +22,28 @@ from tracekit.isolation.relations import (
     final,
     lookup,
     own_last,
-    turns,
+    run_starts,
 )
-from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
 from tracekit.rules.facts import expand_ranges
 from tracekit.trace.columns import numbers_of
 
 _MEMBER = r'(-?\d+|"[^",\\]*")'
 FLAT = rf"^\[{_MEMBER}(,{_MEMBER})*\]$"
-"""Lists that can be split at their commas."""
-STRANGE = -2
-"""The code of an element that is no recorded value."""
+"""Matches lists that can be split at their commas."""
+UNKNOWN_ELEMENT = -2
+"""The code of an element that is not a recorded value."""
 
 
 class Lists:
-    """The appends to lists, and their order as far as reads show it. O(n log n) in the elements of distinct lists.
+    """The appends to lists, ordered as far as reads reveal. O(n log n) in the elements of the distinct lists.
 
     Attributes
     ----------
-    order: the appends that were read, key after key in the order of the list.
+    order: the appends that were read, sorted by key and then by position in the list.
     """
 
-    def __init__(self, txns: Transactions, steps: Steps) -> None:
+    def __init__(self, txns: Transactions, steps: MicroOps) -> None:
         self.txns, self._width = txns, len(txns.values) + 2
         self._anomalies: dict[str, Anomalies] = {}
         self._steps = steps = self._usable(steps)
@@ -52,23 +52,23 @@ class Lists:
         distinct = self._reads[first]
         self._find_order(distinct, *self._committed(distinct))
 
-    def _names(self, steps: Steps) -> Int64:
+    def _names(self, steps: MicroOps) -> Int64:
         return steps.key * self._width + steps.value
 
-    def _usable(self, steps: Steps) -> Steps:
-        """Without the keys at which an element does not tell who appended it, and without aborted first attempts."""
+    def _usable(self, steps: MicroOps) -> MicroOps:
+        """Drops the keys on which an element does not identify its append, and aborted attempts that were retried."""
         txns, appended, names = self.txns, steps.f == F.APPEND, self._names(steps)
         lasts = appended & ~txns.failed[steps.txn]
         times = lookup(names[lasts], names)[1]
         twice, other = lasts & (times > 1), ~appended & (steps.f != F.READ)
-        txns.set_aside(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
-        txns.set_aside(steps.txn[other], "with another change of a list than append")
+        txns.skip(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
+        txns.skip(steps.txn[other], "with another change of a list than append")
         shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[")[steps.value]
-        txns.set_aside(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")
+        txns.skip(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")
         return steps[~shapeless & ~isin(steps.key, steps.key[twice | other]) & ~(appended & ~lasts & (times > 0))]
 
-    def _committed(self, lists: Steps) -> tuple[Int64, Int64]:
-        """The elements of lists as pairs (list, append), without those that nobody appended, or who did aborted."""
+    def _committed(self, lists: MicroOps) -> tuple[Int64, Int64]:
+        """The elements of some lists as (list, append) pairs, without those that no committed transaction appended."""
         owner, value = _elements(self.txns, lists.value)
         append = lookup(self._names(self._appends), lists.key[owner] * self._width + value)[0]
         aborted = np.append(self.txns.failed[self._appends.txn], False)[append]
@@ -79,7 +79,7 @@ class Lists:
             self._anomalies[name] = Anomalies(lists.at[owner[some]], at_or(self._appends.at, append[some]))
         return owner[good], append[good]
 
-    def _find_order(self, lists: Steps, owner: Int64, append: Int64) -> None:
+    def _find_order(self, lists: MicroOps, owner: Int64, append: Int64) -> None:
         self._length = length = np.bincount(owner, minlength=len(lists))
         begin, by_length = np.cumsum(length) - length, order_by(length)
         longest = np.full(len(self.txns.keys), NONE)
@@ -94,62 +94,65 @@ class Lists:
         self._ordered = ~isin(np.arange(len(longest)), np.append(lists.key[differs], twice.key))
         self._chosen = chosen[self._ordered[self._appends.key[chosen]]]
         self.order = self._appends[self._chosen]
-        self._place = np.full(len(self._appends), len(self.order))  # what nobody read comes after all that was read
+        # Appends that nobody read come after all that were read.
+        self._place = np.full(len(self._appends), len(self.order))
         self._place[self._chosen] = np.arange(len(self.order))
 
     def infer(self) -> Inferred:
-        """Which append each read saw last, apart from those of its own transaction; and the order of versions."""
+        """Infers the version order, and the last append of another transaction that each read saw."""
         steps, appends, order = self._steps, self._appends, self.order
         appended, kept = steps.f == F.APPEND, self._ordered[self._reads.key]
         before = np.cumsum(appended) - appended
         reads, rows = self._reads[kept], np.flatnonzero(~appended)[kept]
-        first, own = before[turns(steps)][rows], (before - before[turns(steps)])[rows]
+        first, own = before[run_starts(steps)][rows], (before - before[run_starts(steps)])[rows]
         begin = np.searchsorted(order.key, reads.key)
         end = begin + self._length[self._list[kept]]
         place = np.append(self._place, NONE)
         forgets = (own > 0) & ((place[first] != end - own) | (place[first + own - 1] != end - 1))
         last = at_or(self._chosen, np.where(end - own > begin, end - own - 1, NONE))
-        found = Reads.of(reads, at_or(appends.txn, last, self.txns.initial), at_or(appends.at, last))
-        coming = first + own  # the next append, which may be one of the reader's
+        resolved = Reads.of(reads, at_or(appends.txn, last, self.txns.initial), at_or(appends.at, last))
+        coming = first + own  # This is the next append, which may be the reader's own.
         future = (at_or(appends.txn, coming) == reads.txn) & (begin <= place[coming]) & (place[coming] < end)
-        unfinished = ~forgets & (found.writer != found.txn) & ~np.append(final(appends), True)[last]
+        unfinished = ~forgets & (resolved.writer != resolved.txn) & ~np.append(final(appends), True)[last]
         swapped = 1 + np.flatnonzero(~final(appends)[:-1] & (self._place[1:] < self._place[:-1]))
         anomalies = self._anomalies | {
             "internal": Anomalies(reads.at, steps.at[own_last(steps, appended)[rows]])[forgets],
             "future-read": Anomalies(reads.at, at_or(appends.at, coming))[future],
-            "G1b": Anomalies(found.at, found.source)[unfinished],
+            "G1b": Anomalies(resolved.at, resolved.source)[unfinished],
             "reordered-appends": Anomalies(self._shown_by[appends.key[swapped]], appends.at[swapped - 1]),
         }
-        wrong = forgets | future | unfinished | (found.writer == found.txn)
-        return Inferred(found[~wrong], self._versions(), anomalies)
+        wrong = forgets | future | unfinished | (resolved.writer == resolved.txn)
+        return Inferred(resolved[~wrong], self._versions(), anomalies)
 
     def _versions(self) -> Edges:
         order, appends = self.order, self._appends
-        found = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])[np.diff(order.key) == 0]
+        dependencies = between(Kind.WW, order[:-1], order[1:], self._shown_by[order.key[1:]])[np.diff(order.key) == 0]
         unread = appends[(self._place == len(order)) & ~self.txns.failed[appends.txn] & isin(appends.key, order.key)]
         last = order[np.searchsorted(order.key, unread.key, "right") - 1]
-        found += between(Kind.WW, last, unread, self._shown_by[unread.key])
-        return found[found.tail != found.head]
+        dependencies += between(Kind.WW, last, unread, self._shown_by[unread.key])
+        return dependencies[dependencies.tail != dependencies.head]
 
     def earlier_elements(self, reads: Reads) -> Edges:
-        """Who reads a list has also seen those who appended its earlier elements. O(elements read)."""
+        """Write-read edges from the appends of a list's earlier elements to its readers. O(elements read)."""
         place = lookup(self.order.at, reads.source)[0]
         read, element = expand_ranges(np.searchsorted(self.order.key, reads.key), place)
         return edges(Kind.WR, self.order.txn[element], reads.txn[read], self.order.at[element], reads.at[read])
 
 
 def _elements(txns: Transactions, lists: Int64) -> tuple[Int64, Int64]:
-    """The elements of the lists with some codes: which list each is in, and its own code."""
+    """For each element of the lists with these codes, the index of its list and its own code."""
     values = txns.values
     flat = values.matching(FLAT)[lists]
     split = pc.split_pattern(pc.utf8_trim(values.recorded.take(lists[flat]).cast(pa.large_string()), "[]"), ",")
     owner = np.flatnonzero(flat)[numbers_of(pc.list_parent_indices(split))]
-    code = numbers_of(pc.index_in(split.flatten(), values.recorded.cast(pa.large_string())).fill_null(STRANGE))
+    code = numbers_of(pc.index_in(split.flatten(), values.recorded.cast(pa.large_string())).fill_null(UNKNOWN_ELEMENT))
     others = []
     for which in np.flatnonzero(~flat & (lists != NIL) & ~values.matching(r"^\[\]$")[lists]).tolist():
         members = values.parsed(lists[which])
-        codes = [values.code(json_text(member)) for member in members] if isinstance(members, list) else [STRANGE]
-        others += [(which, one if one < len(values.recorded) else STRANGE) for one in codes]
+        codes = (
+            [values.code(json_text(member)) for member in members] if isinstance(members, list) else [UNKNOWN_ELEMENT]
+        )
+        others += [(which, one if one < len(values.recorded) else UNKNOWN_ELEMENT) for one in codes]
     if not others:
         return owner, code
     owner, code = np.append(np.stack([owner, code]), np.array(others).T, axis=1)

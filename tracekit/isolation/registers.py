@@ -1,4 +1,4 @@
-"""Registers: a read saw the write of its value. Their order of versions is not recorded, and has to be found."""
+"""Registers. A read saw a write of its value, but the version order is not recorded and must be searched for."""
 
 from __future__ import annotations
 
@@ -10,18 +10,21 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.isolation.relations import NONE, Anomalies, Inferred, Reads, at_or, final, lookup, own_last
-from tracekit.isolation.transactions import F, Steps, Transactions
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
-def infer(txns: Transactions, steps: Steps, initial: Int64, one_of: Mapping[tuple[int, int], list[int]]) -> Inferred:
-    """Which write each read saw. initial: by key; one_of: see `Scans`. O(n log n)."""
+def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[tuple[int, int], list[int]]) -> Inferred:
+    """Infers which write each read saw. O(n log n).
+
+    initial: the initial value of each key. one_of: see `Scans`.
+    """
     written = steps.f == F.WRITE
     writes, reads, own = steps[written], steps[~written], own_last(steps, written)[~written]
     lasting = writes[final(writes) & ~txns.failed[writes.txn]]
     which, value = _alternatives(reads, one_of)
     wanted, n = replace(reads[which], value=value), len(reads)
     agrees = np.bincount(which[value == steps.value[own[which]]], minlength=n) > 0
-    # A transaction's own later write is no source, though it has the value.
+    # A transaction's own later write cannot be the source, even if it has the right value.
     names, wanted_names = txns.pairs(lasting), txns.pairs(wanted)
     first, sources = lookup(names, wanted_names)
     mine = lookup(lasting.key * len(txns) + lasting.txn, wanted.key * len(txns) + wanted.txn)[0]
@@ -36,11 +39,11 @@ def infer(txns: Transactions, steps: Steps, initial: Int64, one_of: Mapping[tupl
     external, unexplained = own == NONE, ((own == NONE) | ~agrees) & (possible == 0)
     anomalies = _unexplained(txns, wanted[unexplained[which]], writes)
     anomalies["internal"] = Anomalies(reads.at, steps.at[own])[~external & ~agrees]
-    found = Reads.of(reads, writer, at_or(lasting.at, source))
-    return Inferred(found[external & ~unexplained], anomalies=anomalies)
+    resolved = Reads.of(reads, writer, at_or(lasting.at, source))
+    return Inferred(resolved[external & ~unexplained], anomalies=anomalies)
 
 
-def _alternatives(reads: Steps, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, Int64]:
+def _alternatives(reads: MicroOps, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, Int64]:
     """Every pair of a read and a value that would explain it."""
     names = zip(reads.at.tolist(), reads.key.tolist(), strict=True) if one_of else ()
     more = [one_of.get(name, ())[1:] for name in names]
@@ -49,21 +52,22 @@ def _alternatives(reads: Steps, one_of: Mapping[tuple[int, int], list[int]]) -> 
     return np.append(np.arange(len(reads)), which), np.append(reads.value, value)
 
 
-def _unexplained(txns: Transactions, reads: Steps, writes: Steps) -> dict[str, Anomalies]:
-    """Reads of values that no other transaction committed, by who did write them."""
+def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[str, Anomalies]:
+    """Classifies the reads of values that no other transaction committed, by who did write them."""
     if not len(reads):
         return {}
     write = lookup(txns.pairs(writes), txns.pairs(reads))[0]
     own = np.flatnonzero((at_or(writes.txn, write) == reads.txn) & (at_or(writes.at, write) >= reads.at))
-    write[own] = len(writes) - 1 - lookup(txns.pairs(writes)[::-1], txns.pairs(reads[own]))[0]  # anybody else's?
-    found = Anomalies(reads.at, at_or(writes.at, write))
+    # Prefer another transaction's write, if there is one.
+    write[own] = len(writes) - 1 - lookup(txns.pairs(writes)[::-1], txns.pairs(reads[own]))[0]
+    anomalies = Anomalies(reads.at, at_or(writes.at, write))
     writer = at_or(writes.txn, write)
     others = (write != NONE) & (writer != reads.txn)
     return {
-        "thin-air-read": found[~reads.among(reads[write != NONE], "at", "key")],
-        "G1a": found[others & txns.failed[writer]],
-        "G1b": found[others & ~txns.failed[writer]],
-        "future-read": found[
-            (writer == reads.txn) & (found.other >= found.at) & ~reads.among(reads[others], "at", "key")
+        "thin-air-read": anomalies[~reads.among(reads[write != NONE], "at", "key")],
+        "G1a": anomalies[others & txns.failed[writer]],
+        "G1b": anomalies[others & ~txns.failed[writer]],
+        "future-read": anomalies[
+            (writer == reads.txn) & (anomalies.other >= anomalies.at) & ~reads.among(reads[others], "at", "key")
         ],
     }

@@ -1,4 +1,4 @@
-"""Runs the transactions in a given order, and says for each read that goes wrong what would have to change."""
+"""Replays the transactions in a given order, and says for each wrong read what would have to change."""
 
 from __future__ import annotations
 
@@ -7,57 +7,57 @@ from itertools import chain
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, inverse_permutation
 from tracekit.execution import Budget
 from tracekit.isolation.choices import Choices
 from tracekit.isolation.counters import sums
-from tracekit.isolation.graph import A_CALL, Nodes, places
+from tracekit.isolation.graph import SETUP_STEPS, Nodes
 from tracekit.isolation.relations import NONE, Kind, Reads, at_or, between, edges
-from tracekit.isolation.transactions import F, Steps
+from tracekit.isolation.transactions import F, MicroOps
 from tracekit.isolation.versions import Versions
 
-MOST_EDGES = 2_000_000
-"""Of the choices that one replay makes for reads which may have seen several writes; the others wait for the next."""
+MAX_EDGES = 2_000_000
+"""One replay makes at most this many edges for ambiguous reads. The remaining reads wait for the next replay."""
 
 
 def objections(versions: Versions, reads: Reads, nodes: Nodes, order: Int64, budget: Budget) -> Choices:
-    """Choices that every right order fulfils, and that this one does not; none if it is right. O(n log n)."""
-    place = places(order)
-    budget.take(A_CALL + len(reads) + len(versions.writes))
-    store, vague = _Store(versions.writes, nodes, place), reads.writer == NONE
-    parts, size = [*_overwritten(store, reads[~vague], versions.txns.initial), store.conflicts()], 0
-    if not versions.vague:
+    """Choices that every correct order satisfies and this one does not; none if it is correct. O(n log n)."""
+    place = inverse_permutation(order)
+    budget.take(SETUP_STEPS + len(reads) + len(versions.writes))
+    store, ambiguous = _Store(versions.writes, nodes, place), reads.writer == NONE
+    parts, size = [*_overwritten(store, reads[~ambiguous], versions.txns.initial), store.conflicts()], 0
+    if not versions.ambiguous:
         return Choices.joined(parts)
     counters = _Store(versions.counters.changes, nodes, place)
-    for part in chain(_unexplained(versions, store, reads[vague]), _miscounted(versions, counters)):
+    for part in chain(_unexplained(versions, store, reads[ambiguous]), _miscounted(versions, counters)):
         parts.append(part)
         size += len(part.edges) + 100
-        budget.take(A_CALL + len(part.edges))
-        if size > MOST_EDGES or budget.left <= 0:
+        budget.take(SETUP_STEPS + len(part.edges))
+        if size > MAX_EDGES or budget.left <= 0:
             break
     return Choices.joined(parts)
 
 
 class _Store:
-    """Writes, key after key, as an order commits them."""
+    """The writes, sorted by key and then by their commits in a given order."""
 
-    def __init__(self, writes: Steps, nodes: Nodes, place: Int64) -> None:
+    def __init__(self, writes: MicroOps, nodes: Nodes, place: Int64) -> None:
         self.nodes, self.place = nodes, place
-        moments = writes.key * len(place) + place[nodes.commit(writes.txn)]
-        order = np.argsort(moments)
-        self.writes, self._moments = writes[order], moments[order]
+        sort_keys = writes.key * len(place) + place[nodes.commit(writes.txn)]
+        order = np.argsort(sort_keys)
+        self.writes, self._sort_keys = writes[order], sort_keys[order]
 
     def following(self, key: Int64, place: Int64) -> Int64:
-        """The first write of each key from a place on; it may be of a later key."""
-        return np.searchsorted(self._moments, key * len(self.place) + place)
+        """The first write of each key at or after a position. It may belong to a later key."""
+        return np.searchsorted(self._sort_keys, key * len(self.place) + place)
 
-    def visible(self, reads: Reads | Steps) -> Int64:
-        """The last write of its key before each read; `NONE`: there is none."""
+    def visible(self, reads: Reads | MicroOps) -> Int64:
+        """The last write of its key before each read, or `NONE`."""
         last = self.following(reads.key, self.place[reads.txn]) - 1
         return np.where(at_or(self.writes.key, last) == reads.key, last, NONE)
 
     def conflicts(self) -> Choices:
-        """Of two transactions that write one key, one sees the other."""
+        """Choices for write conflicts: of two transactions that write one key, one must see the other."""
         first, second = self.writes[:-1], self.writes[1:]
         unseen = (first.key == second.key) & (self.place[second.txn] < self.place[self.nodes.commit(first.txn)])
         first, second = first[unseen], second[unseen]
@@ -65,9 +65,9 @@ class _Store:
 
 
 def _overwritten(store: _Store, reads: Reads, initial: int) -> Iterator[Choices]:
-    """A write between a read and its source comes after the read, or before the source.
+    """Choices for a write between a read and its source: it must come after the read, or before the source.
 
-    Of several such writes the first and the last are told: the others mostly go with them.
+    If there are several such writes, only the first and the last get a choice. The others usually move with them.
     """
     last = store.visible(reads)
     wrong = at_or(store.writes.txn, last, initial) != reads.writer
@@ -83,7 +83,7 @@ def _overwritten(store: _Store, reads: Reads, initial: int) -> Iterator[Choices]
 
 
 def _unexplained(versions: Versions, store: _Store, reads: Reads) -> Iterator[Choices]:
-    """A write of another value comes after the read, or a write of the right value comes between the two."""
+    """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between the two."""
     last = store.visible(reads)
     value = np.where(last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last))
     for row in np.flatnonzero(value != reads.value).tolist():
@@ -91,16 +91,16 @@ def _unexplained(versions: Versions, store: _Store, reads: Reads) -> Iterator[Ch
             continue
         read = reads[[row]]
         sources, _ = versions.sources(read)
-        found, option = between(Kind.WR, sources, read), np.arange(len(sources))
+        options, option = between(Kind.WR, sources, read), np.arange(len(sources))
         if last[row] != NONE:
             wrong = store.writes[last[[row]]]
-            found = between(Kind.RW, read, wrong) + found + between(Kind.WW, wrong, sources, read.at)
+            options = between(Kind.RW, read, wrong) + options + between(Kind.WW, wrong, sources, read.at)
             option = np.concatenate([[0], option + 1, option + 1])
-        yield Choices.single(reads.at[row], found, option)
+        yield Choices.single(reads.at[row], options, option)
 
 
 def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
-    """A wrong sum loses increments that made it so, gains others, or starts from another write."""
+    """Choices for a wrong sum: it must lose some increments, gain others, or start from another write."""
     changes, reads, initial = store.writes, versions.counters.reads, versions.counters.initial
     sets, rows = changes.f == F.WRITE, np.arange(len(changes))
     since = np.maximum.accumulate(np.where(sets | (np.diff(changes.key, prepend=NONE) != 0), rows, 0))
@@ -113,9 +113,9 @@ def _miscounted(versions: Versions, store: _Store) -> Iterator[Choices]:
         pull = np.where(sets[mine], 0, np.sign(changes.value[mine]) * np.sign(excess[row]))
         lose = mine[(mine >= base) & (mine <= last[row]) & ((pull > 0) | sets[mine])]
         gain = mine[(pull < 0) | sets[mine]]
-        found = between(Kind.RW, read, changes[lose]) + between(Kind.WR, changes[gain[gain > last[row]]], read)
+        options = between(Kind.RW, read, changes[lose]) + between(Kind.WR, changes[gain[gain > last[row]]], read)
         if base != NONE and sets[base]:
-            found += between(Kind.WW, changes[lose[lose != base]], changes[[base]], read.at)
-            found += between(Kind.WW, changes[[base]], changes[gain[gain < base]], read.at)
+            options += between(Kind.WW, changes[lose[lose != base]], changes[[base]], read.at)
+            options += between(Kind.WW, changes[[base]], changes[gain[gain < base]], read.at)
         needed = 1 if sets[mine].any() else -(-abs(excess[row]) // np.abs(changes.value[mine]).max(initial=1))
-        yield Choices.single(reads.at[row], found, np.arange(len(found)), needed)
+        yield Choices.single(reads.at[row], options, np.arange(len(options)), needed)

@@ -1,7 +1,7 @@
-"""Rewrites micro-operations as the four that the checks know: read, write, append and increment.
+"""Reduces micro-operations to the four kinds that the checks know: read, write, append and increment.
 
-A cas reads and writes; an insert reads nil and writes; a delete writes nil. Each element of a set is a register of its
-own, and a read of the set reads them all. Scans are left to `scans`.
+A cas is a read and a write. An insert reads nil and writes, and a delete writes nil. Each element of a set becomes a
+register of its own, and a read of the set reads them all. Scans are handled in `scans`.
 """
 
 from __future__ import annotations
@@ -16,66 +16,68 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, isin
 from tracekit.history.canonical import json_text
-from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
 
-MOST = 5_000_000
-"""Reads that scans, or reads of sets, may become."""
+MAX_READS = 5_000_000
+"""The most reads into which scans or reads of sets may be expanded."""
 
-Step = tuple[int, int, int]
-"""f, key, value."""
-
-
-class TooMuchError(Exception):
-    """More than `MOST` reads would be needed."""
+MicroOp = tuple[int, int, int]
+"""A micro-operation as (f, key, value)."""
 
 
-def rewritten(txns: Transactions) -> Steps:
-    """Steps of the four kinds, scans, and unknown ones. O(steps + reads of sets × elements)."""
+class TooManyReadsError(Exception):
+    """More than `MAX_READS` reads would be needed."""
+
+
+def rewrite(txns: Transactions) -> MicroOps:
+    """Reduces the steps to the four kinds, plus scans and unknown steps. O(steps + reads of sets × elements)."""
     steps = txns.steps
     looks = (steps.f == F.READ) | (steps.f == F.SCAN)
-    answered = txns.answered[steps.txn] & ~(txns.nil_says_nothing & (steps.value == NIL))
+    answered = txns.answered[steps.txn] & ~(txns.nil_is_unknown & (steps.value == NIL))
     steps = steps[(answered | ~looks) & ((steps.key != NIL) | (steps.f == F.SCAN))]
     return _sets(txns, _conditional(txns, steps)) if (steps.f > F.INCREMENT).any() else steps
 
 
-def without_unknown(txns: Transactions, steps: Steps) -> Steps:
-    """Without the keys that an unknown step may have changed."""
+def without_unknown(txns: Transactions, steps: MicroOps) -> MicroOps:
+    """Drops the keys that an unknown step may have changed."""
     unknown = steps.f == F.UNKNOWN
     if not unknown.any():
         return steps
     return steps[~unknown & ~isin(steps.key, steps.key[unknown & ~txns.failed[steps.txn]])]
 
 
-def expanded(txns: Transactions, steps: Steps, chosen: Bool, expand: Callable[..., Iterable[Step]]) -> Steps:
-    """With some steps replaced by what a function makes of (at, f, key, value); it raises where it cannot."""
+def expand_steps(
+    txns: Transactions, steps: MicroOps, chosen: Bool, expand: Callable[..., Iterable[MicroOp]]
+) -> MicroOps:
+    """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step is malformed."""
     old, made, malformed = steps[chosen], array("q"), []
     sizes = np.zeros(len(old), np.int64)
     for row, (at, txn, f, key, value) in enumerate(zip(*(c.tolist() for c in old.columns.values()), strict=True)):
         looks = f in (F.READ, F.SCAN)
         try:
-            if looks and len(made) > 3 * MOST:
-                raise TooMuchError
+            if looks and len(made) > 3 * MAX_READS:
+                raise TooManyReadsError
             new = list(expand(at, f, key, value))
-        except TooMuchError:
-            txns.set_aside(old.txn[row:], f"whose scans or reads of sets lie beyond the limit of {MOST:,} comparisons")
+        except TooManyReadsError:
+            txns.skip(old.txn[row:], f"whose scans or reads of sets lie beyond the limit of {MAX_READS:,} comparisons")
             break
         except (TypeError, ValueError):
             new = [] if looks else [(F.UNKNOWN, key, value)]
             malformed += [] if txns.failed[txn] else [txn]
         made.extend(chain.from_iterable(new))
         sizes[row] = len(new)
-    txns.set_aside(np.array(malformed), "with a cas, a scan or a read of a set in a form that is not known")
-    return steps[~chosen] + Steps(old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T)
+    txns.skip(np.array(malformed), "with a cas, a scan or a read of a set in a form that is not known")
+    return steps[~chosen] + MicroOps(old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T)
 
 
-def _conditional(txns: Transactions, steps: Steps) -> Steps:
-    def expand(at: int, f: int, key: int, value: int) -> list[Step]:
+def _conditional(txns: Transactions, steps: MicroOps) -> MicroOps:
+    def expand(at: int, f: int, key: int, value: int) -> list[MicroOp]:
         if f == F.DELETE:
             return [(F.WRITE, key, NIL)]
         old, new = (NIL, value) if f == F.INSERT else map(txns.values.code, _members(txns, value))
         return [(F.READ, key, old), (F.WRITE, key, new)]
 
-    return expanded(txns, steps, isin(steps.f, (F.INSERT, F.DELETE, F.CAS)), expand)
+    return expand_steps(txns, steps, isin(steps.f, (F.INSERT, F.DELETE, F.CAS)), expand)
 
 
 def _members(txns: Transactions, value: int) -> list[str]:
@@ -85,13 +87,13 @@ def _members(txns: Transactions, value: int) -> list[str]:
     return [str(member) if type(member) is int else json_text(member) for member in members]
 
 
-def _sets(txns: Transactions, steps: Steps) -> Steps:
-    """`add` is an increment at keys that are read as numbers."""
+def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
+    """Expands the steps on sets. On a key that is read as a number, `add` is an increment instead."""
     numbers = (steps.f == F.READ) & txns.values.matching(r"^-?\d")[steps.value]
     steps = replace(steps, f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f))
     changes = steps[(steps.f == F.ADD) | (steps.f == F.REMOVE)]
     mixed = isin(steps.key, changes.key) & ~isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))
-    txns.set_aside(steps.txn[mixed], "with another change of a set than add or remove")
+    txns.skip(steps.txn[mixed], "with another change of a set than add or remove")
     steps = replace(steps, f=np.where(isin(steps.key, steps.key[mixed]), F.UNKNOWN, steps.f))
     elements: dict[int, dict[str, int]] = defaultdict(dict)
 
@@ -100,14 +102,14 @@ def _sets(txns: Transactions, steps: Steps) -> Steps:
             elements[key][element] = txns.keys.code(f"{txns.keys.text(key)}\0{element}")
         return elements[key][element]
 
-    def expand(at: int, f: int, key: int, value: int) -> list[Step]:
+    def expand(at: int, f: int, key: int, value: int) -> list[MicroOp]:
         there = txns.values.code("true")
         if f != F.READ:
             return [(F.WRITE, register(key, txns.values.text(value)), there if f == F.ADD else NIL)]
         members = _members(txns, value)
-        if len(found := {register(key, element) for element in members}) < len(members):
+        if len(present := {register(key, element) for element in members}) < len(members):
             raise ValueError("a set has each element once")
-        return [(F.READ, element, there if element in found else NIL) for element in elements[key].values()]
+        return [(F.READ, element, there if element in present else NIL) for element in elements[key].values()]
 
-    steps = expanded(txns, steps, (steps.f == F.ADD) | (steps.f == F.REMOVE), expand)
-    return expanded(txns, steps, (steps.f == F.READ) & isin(steps.key, changes.key), expand)
+    steps = expand_steps(txns, steps, (steps.f == F.ADD) | (steps.f == F.REMOVE), expand)
+    return expand_steps(txns, steps, (steps.f == F.READ) & isin(steps.key, changes.key), expand)

@@ -1,4 +1,4 @@
-"""Scans as reads: of every key in the range that came back, or has at some time a value that would have."""
+"""Expands a scan into reads of the keys in its range that it returned, or that ever have a matching value."""
 
 from __future__ import annotations
 
@@ -14,61 +14,61 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.isolation.rewriting import MOST, Step, TooMuchError, expanded
-from tracekit.isolation.transactions import NIL, F, Steps, Transactions
+from tracekit.isolation.rewriting import MAX_READS, MicroOp, TooManyReadsError, expand_steps
+from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
 
 
-def rows_found(txns: Transactions, steps: Steps) -> Steps:
-    """The rows that scans returned with their values, as reads. Every key that came back has a code afterwards."""
+def returned_rows(txns: Transactions, steps: MicroOps) -> MicroOps:
+    """The rows that scans returned with a value, as reads. This also gives every returned key a code."""
 
-    def reads(at: int, f: int, query: int, answer: int) -> list[Step]:
+    def reads(at: int, f: int, query: int, answer: int) -> list[MicroOp]:
         return [(F.READ, key, value) for key, value in _rows(txns, answer).items() if value is not None]
 
     scans = steps[steps.f == F.SCAN]
-    return expanded(txns, scans, scans.f == F.SCAN, reads)
+    return expand_steps(txns, scans, scans.f == F.SCAN, reads)
 
 
 def _rows(txns: Transactions, answer: int) -> dict[int, int | None]:
-    """The keys that came back, each with its value if that is recorded."""
+    """The keys that a scan returned, each with its value if that is recorded."""
     rows = [] if answer == NIL else txns.values.parsed(answer)
     rows = [list(pair) for pair in rows.items()] if isinstance(rows, dict) else rows
     if not isinstance(rows, list):
         raise TypeError("no rows")
-    found = {}
+    values = {}
     for key, *value in (row if isinstance(row, list) else [row] for row in rows):
         code = txns.keys.code(key if isinstance(key, str) else json_text(key))
         if isinstance(key, dict) or code == NIL or len(value) > 1:
             raise TypeError("no key, and no pair of key and value")
-        found[code] = txns.values.code(json_text(value[0])) if value else None
-    return found
+        values[code] = txns.values.code(json_text(value[0])) if value else None
+    return values
 
 
 class Scans:
-    """Replaces scans by reads. O(keys in range) for each; with `min` or `max`, O(values in range).
+    """Replaces scans by reads. Each takes O(keys in range), or O(values in range) with `min` or `max`.
 
     Attributes
     ----------
-    steps: with reads in the place of scans.
-    one_of: of a read (at, key) that several values would explain: these.
-    passed: reads (at, key) of keys that a scan did not return.
+    steps: the steps, with reads instead of scans.
+    one_of: for each read (at, key) that several values would explain, those values.
+    not_returned: the reads (at, key) of keys that a scan did not return.
     """
 
-    def __init__(self, txns: Transactions, steps: Steps, found: Steps, initial: Int64) -> None:
-        """found: see `rows_found`. initial: by key."""
+    def __init__(self, txns: Transactions, steps: MicroOps, returned: MicroOps, initial: Int64) -> None:
+        """returned: the result of `returned_rows`. initial: the initial value of each key."""
         self.txns, self.steps, self._initial = txns, steps, initial
         self.one_of: dict[tuple[int, int], list[int]] = {}
-        self.passed: set[tuple[int, int]] = set()
+        self.not_returned: set[tuple[int, int]] = set()
         if not (steps.f == F.SCAN).any():
             return
         self._work, self._preloaded = 0, list[int]()
         self._parsed, self._split = cache(txns.values.parsed), cache(self._split_values)
-        self._index(steps[steps.f != F.SCAN] + found)
-        self.steps = expanded(txns, steps, steps.f == F.SCAN, self._reads)
+        self._index(steps[steps.f != F.SCAN] + returned)
+        self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._reads)
         why = "with a scan that found a key which nobody had written; record the values that scans find, or say"
-        txns.set_aside(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
+        txns.skip(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
 
-    def _index(self, steps: Steps) -> None:
-        """For each key its values, with the moment since which it may have each; and the keys in order."""
+    def _index(self, steps: MicroOps) -> None:
+        """Sorts the keys, and notes each key's values with the earliest time at which it can have each."""
         txns, writes = self.txns, steps[steps.f == F.WRITE]
         self._since: dict[int, dict[int, int]] = defaultdict(dict)
         for key, value, start in np.stack([writes.key, writes.value, txns.start[writes.txn]], axis=1).tolist():
@@ -81,25 +81,25 @@ class Scans:
         self._by_text = sorted((txns.keys.text(key), key) for key in keys)
         self._by_number = sorted((n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float))
 
-    def _reads(self, at: int, f: int, query: int, answer: int) -> Iterator[Step]:
+    def _reads(self, at: int, f: int, query: int, answer: int) -> Iterator[MicroOp]:
         txns, (first, last, low, high) = self.txns, self._bounds(query)
-        found, textual = _rows(txns, answer), not any(isinstance(bound, int | float) for bound in (first, last))
+        returned, textual = _rows(txns, answer), not any(isinstance(bound, int | float) for bound in (first, last))
         keys: list[tuple[Any, int]] = self._by_text if textual else self._by_number
         begin = 0 if first is None else bisect_left(keys, (first, NIL))
         end = len(keys) if last is None else bisect_right(keys, (last, NEVER))
-        for key in {key for _, key in keys[begin:end]}.union(found):
+        for key in {key for _, key in keys[begin:end]}.union(returned):
             matching, others, since = self._split(key, low, high)
-            if key not in found:
+            if key not in returned:
                 self._spend(4)
                 if not matching:
                     continue
                 values = others
-                self.passed.add((at, key))
+                self.not_returned.add((at, key))
             elif not _between(txns.keys.text(key) if textual else txns.keys.parsed(key), first, last):
                 values = []
-            elif (value := found[key]) is not None:
+            elif (value := returned[key]) is not None:
                 values = [value] if self._matches(value, low, high) else []
-            elif txns.began_with is None and since > txns.committed_by[txns.steps.txn[at]]:
+            elif txns.declared_initial is None and since > txns.committed_by[txns.steps.txn[at]]:
                 self._preloaded.append(at)
                 continue
             else:
@@ -110,7 +110,7 @@ class Scans:
             yield F.READ, key, values[0] if values else txns.values.code("\0no value explains it")
 
     def _bounds(self, query: int) -> tuple[Any, ...]:
-        """The first and last key, the lowest and highest value; None is no bound."""
+        """The first and last key, and the lowest and highest value. None means unbounded."""
         bounds, names = {} if query == NIL else self.txns.keys.parsed(query), ("from", "to", "min", "max")
         bounds = dict(zip(names[:2], bounds, strict=True)) if isinstance(bounds, list) else bounds
         if not isinstance(bounds, dict) or bounds.keys() - names:
@@ -118,11 +118,11 @@ class Scans:
         return tuple(map(bounds.get, names))
 
     def _split_values(self, key: int, low: Any, high: Any) -> tuple[list[int], list[int], int]:
-        """The values of a key that a scan would return, the others, and since when it may have one of the first."""
+        """A key's values that a scan would return, those that it would not, and the earliest time of a matching one."""
         if key in self._no_registers:
             raise TypeError("only registers are scanned")
-        if key >= len(self._initial):  # `rows_found` did not get this far
-            raise TooMuchError
+        if key >= len(self._initial):  # `returned_rows` stopped before it reached this key.
+            raise TooManyReadsError
         self._spend(len(self._since[key]) + 10)
         since = self._since[key] | {int(self._initial[key]): BEGINNING}
         matching = [value for value in since if self._matches(value, low, high)]
@@ -133,12 +133,12 @@ class Scans:
 
     def _spend(self, work: int) -> None:
         self._work += work
-        if self._work > MOST:
-            raise TooMuchError
+        if self._work > MAX_READS:
+            raise TooManyReadsError
 
 
 def _between(value: Any, low: Any, high: Any) -> bool:
-    """Both bounds are included; None is no bound. A text is not between numbers."""
+    """Whether a value lies within inclusive bounds, where None is unbounded. No string lies between numbers."""
     try:
         return (low is None or low <= value) and (high is None or value <= high)
     except TypeError:

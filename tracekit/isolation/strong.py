@@ -1,8 +1,8 @@
 """Snapshot isolation and serializability: is there an order of the transactions in which every read is right?
 
-That is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order in which transactions were answered is
-mostly almost right. So it is replayed, and only what goes wrong becomes a constraint. Cobra (Tan et al. 2020) and
-PolySI (Huang et al. 2023) prune and solve likewise, but begin with a constraint for every two writes of a key.
+The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is usually almost
+right. So that order is replayed, and only its errors become constraints. Cobra (Tan et al. 2020) and PolySI (Huang et
+al. 2023) prune and solve in the same way, but start with a constraint for every two writes of a key.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ from tracekit.isolation.versions import Versions
 from tracekit.rules.facts import expand_ranges
 
 SUCCESSORS = 4
-"""Of the writes that are known to follow a version, so many get edges from its readers at once; others on demand."""
+"""This many known successors of a version get edges from its readers up front. The others get them on demand."""
 
 
 def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget) -> Graph:
-    """The edges that are evident: O(n) of them."""
-    txns, moments = versions.txns, 0
-    found = versions.order + reads_from(txns, reads) + _anti_dependencies(versions, reads[reads.writer != NONE])
+    """The graph of the O(n) dependencies that need no search."""
+    txns, time_nodes = versions.txns, 0
+    known = versions.order + reads_from(txns, reads) + _anti_dependencies(versions, reads[reads.writer != NONE])
     if level.sessions:
-        found += sessions(txns)
+        known += sessions(txns)
     if level.real_time:
-        timed, moments = real_time(txns)
-        found += timed
-    return Graph(Nodes(len(txns) + 1, moments, level.snapshots), found, budget)
+        timed, time_nodes = real_time(txns)
+        known += timed
+    return Graph(Nodes(len(txns) + 1, time_nodes, level.snapshots), known, budget)
 
 
 def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
-    """From reads to the writes that replaced what they saw.
+    """The edges from reads to the writes that replaced what they saw.
 
-    A write follows the version before it in a known order, the version that its transaction read, or else at least the
-    initial one.
+    A write follows its predecessor in a known version order and the version that its transaction read. If it has
+    neither, it at least follows the initial version.
     """
     writes, order, txns = versions.writes, versions.order, versions.txns
     ordered = versions.write_of(order.head, txns.steps.key[order.to])
@@ -54,12 +54,15 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
     read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]
-    found = edges(Kind.RW, reads.txn[read], writes.txn[write[later]], reads.at[read], at[later], reads.source[read])
-    return found[found.tail != found.head]
+    known = edges(Kind.RW, reads.txn[read], writes.txn[write[later]], reads.at[read], at[later], reads.source[read])
+    return known[known.tail != known.head]
 
 
 def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Decision:
-    """Adds what must hold to the graph, until an order of it is right or it has a cycle. first: the order to try."""
+    """Adds forced edges to the graph until one of its orders is correct or it has a cycle.
+
+    first: the order to try first.
+    """
     nodes, budget, evident = graph.nodes, graph.budget, len(graph.edges)
     order: Int64 | None = first
     solver = None
@@ -78,15 +81,15 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
             solver = Solver(wrong, graph, order)
         else:
             solver.add(wrong)
-        found = solver.order(graph)
+        solved = solver.order(graph)
         if solver.impossible:
-            return _refuted(solver, graph, order, evident)
-        order = order if found is None else found
+            return _explain_conflict(solver, graph, order, evident)
+        order = order if solved is None else solved
     return Decision(graph, evident, order)
 
 
-def _refuted(solver: Solver, graph: Graph, hint: Int64, evident: int) -> Decision:
-    """A cycle is easier to understand than a solver's proof, so pruning is tried once more, with all choices."""
+def _explain_conflict(solver: Solver, graph: Graph, hint: Int64, evident: int) -> Decision:
+    """Prunes once more with all choices, because a cycle is easier to understand than a solver's proof."""
     choices = solver.choices
     while (order := graph.sorted(hint)) is not None:
         forced, choices = choices.pruned(graph.contradicts(choices.edges, order))

@@ -1,7 +1,16 @@
-"""Read committed, read atomic and causal (Biswas & Enea 2019), by the sweeps of AWDIT (Møldrup & Pavlogiannis 2025).
+"""Read committed, read atomic and causal (Biswas & Enea 2019), with the sweeps of AWDIT (Møldrup & Pavlogiannis 2025).
 
-One rule: if a transaction has seen a write of a key, and reads another one, that other one was committed later. The
-levels differ in what counts as seen. That does not depend on the commit order, so each is a test for cycles.
+All three share one rule: if a transaction has seen one write of a key and reads another, that other one committed
+    later. The levels differ in what counts as seen. That does not depend on the commit order, so each is a cycle test::
+
+    a:  T1 w(x, 1)   T2 w(x, 2)
+    b:  T3 r(x, 2) w(y, 1)
+    c:  T4 r(y, 1) r(x, 1)
+
+Under read atomic, T4 has seen only T3 and T1, from which it read, so the history passes. Under causal, it has also seen
+T2, through T3. The causal sweep takes one session at a time and carries its latest position along all edges. For
+session a, it tells T4 that it has seen everything up to T2. T4 reads x from T1, so T2 must commit before T1. Session
+order says the opposite, which closes a cycle.
 """
 
 from __future__ import annotations
@@ -11,47 +20,56 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Budget
-from tracekit.isolation.graph import A_CALL, AN_EDGE, Decision, Graph, Nodes, likely_order, places, reads_from, sessions
+from tracekit.isolation.graph import (
+    EDGES_PER_STEP,
+    SETUP_STEPS,
+    Decision,
+    Graph,
+    Nodes,
+    likely_order,
+    reads_from,
+    sessions,
+)
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
 
 Pairs = tuple[Int64, Int64]
-"""Writes that were seen, and the reads that passed them over."""
+"""Writes that were seen, and the reads that returned another write instead."""
 
 
 def decide(versions: Versions, level: str, budget: Budget) -> Decision:
-    """Finds a commit order or a cycle. O(n^1.5 log n); causal O(n k log n) for k sessions.
+    """Finds a commit order or a cycle. O(n^1.5 log n), or O(n k log n) for causal with k sessions.
 
-    Where a read may have seen several writes, that is NP-hard. Then a cycle is sought without such reads, and an order
-    with the likeliest writes.
+    Ambiguous reads make this NP-hard. If there are any, it looks for a cycle without them, and then for an order with
+    their most likely writes.
     """
     txns, reads = versions.txns, versions.reads
-    vague = np.append(reads.txn[reads.writer == NONE], versions.counters.reads.txn)
-    found = _decide(versions, reads[reads.writer != NONE], level, budget)
-    if found.order is None or found.reason or not len(vague):
-        return found
+    ambiguous = np.append(reads.txn[reads.writer == NONE], versions.counters.reads.txn)
+    decision = _decide(versions, reads[reads.writer != NONE], level, budget)
+    if decision.order is None or decision.reason or not len(ambiguous):
+        return decision
     if not len(versions.counters.reads):
-        guessed = _guessed(versions, places(found.order), budget)
+        guessed = _guess_writers(versions, inverse_permutation(decision.order), budget)
         if budget.left > 0 and (tried := _decide(versions, guessed, level, budget)).order is not None:
             return tried
-    why = f"it is open which writes {count(len(vague), 'read')} saw (first: {txns.event(vague.min())})"
-    return replace(found, reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"))
+    why = f"it is open which writes {count(len(ambiguous), 'read')} saw (first: {txns.event(ambiguous.min())})"
+    return replace(decision, reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"))
 
 
-def _guessed(versions: Versions, place: Int64, budget: Budget) -> Reads:
-    """Each read with the last write before it that explains it, else the initial value, else the first write after."""
+def _guess_writers(versions: Versions, place: Int64, budget: Budget) -> Reads:
+    """Gives each ambiguous read the last matching write before it, else the initial value, else the next write."""
     reads = replace(versions.reads, writer=versions.reads.writer.copy())
     for read in np.flatnonzero(reads.writer == NONE).tolist():
         writes, initial = versions.sources(reads[[read]])
         writers = np.append(writes.txn, versions.txns.initial) if initial else writes.txn
         lead = place[reads.txn[read]] - place[writers]
         reads.writer[read] = writers[np.argmin(np.where(lead > 0, lead, len(place) - lead))]
-        budget.take(A_CALL // 2 + len(writers))
+        budget.take(SETUP_STEPS // 2 + len(writers))
         if budget.left <= 0:
             break
     return reads
@@ -82,26 +100,26 @@ def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Dec
 
 
 class _Sweep:
-    """Reads, sorted by transaction and key, as the kernels take them."""
+    """The reads, sorted by transaction and key, in the form that the kernels take."""
 
     def __init__(self, versions: Versions, reads: Reads) -> None:
         self.txns, self.writes, self.reads = versions.txns, versions.writes, reads
         self.table = np.stack([reads.key, reads.writer, reads.at], axis=1)
         self.first = np.searchsorted(reads.txn, np.arange(len(self.txns) + 1))
         client = self.txns.execution.operations.process
-        # Nothing of its client must follow a transaction without an answer: it is a session of its own.
+        # Its client's later transactions need not follow an open one, so it gets a session of its own.
         alone = client.max(initial=0) + 1 + np.arange(len(client))
         self.session = np.where(self.txns.in_session & self.txns.ok, client, alone)
-        self.turn = places(self.txns.by_session) + 1
+        self.turn = inverse_permutation(self.txns.by_session) + 1
         self._room = np.empty((len(reads), 2), np.int64)
 
     def _pairs(self, kernel: Callable[..., int], *arguments: Int64) -> Pairs:
-        while (found := kernel(*arguments, self._room)) > len(self._room):
-            self._room = np.empty((found, 2), np.int64)
-        return self._room[:found, 0].copy(), self._room[:found, 1].copy()
+        while (size := kernel(*arguments, self._room)) > len(self._room):
+            self._room = np.empty((size, 2), np.int64)
+        return self._room[:size, 0].copy(), self._room[:size, 1].copy()
 
     def direct(self, seen: Edges, atomic: bool) -> Pairs:
-        """A transaction has seen those that it read from: from that read on, or, if atomic, from its beginning."""
+        """A transaction has seen those that it read from: from that read on or, if atomic, from its start."""
         seen = seen.by("to").first("head", "tail")
         rows = np.stack([seen.head, seen.tail, np.where(atomic, NONE, seen.to)], axis=1).astype(np.int64)
         order = order_by(self.writes.txn)
@@ -111,7 +129,7 @@ class _Sweep:
         return order[write], read
 
     def own_session(self) -> Pairs:
-        """A transaction has seen the earlier ones of its session."""
+        """A transaction has seen the earlier transactions of its session."""
         writes, reads, width = self.writes, self.reads, len(self.txns) + 1
         order = np.flatnonzero(self.txns.ok[writes.txn])
         order = order[np.argsort((writes.key * width + self.turn[writes.txn])[order])]
@@ -124,7 +142,7 @@ class _Sweep:
         return write[same], read[same]
 
     def causal(self, causes: Graph, order: Int64) -> Iterator[Pairs]:
-        """A transaction has seen all that lead to it. One session at a time, so that no vector clocks are stored."""
+        """A transaction has seen its whole causal past. Sweeping one session at a time avoids vector clocks."""
         writes, session = self.writes, self.session[self.writes.txn]
         by_session = order_by(session, writes.key, self.turn[writes.txn])
         by_session = by_session[isin(writes.txn[by_session], causes.edges.tail)]
@@ -133,10 +151,10 @@ class _Sweep:
         for mine in np.split(by_session, np.flatnonzero(np.diff(session)) + 1):
             if causes.budget.left <= 0:
                 return
-            causes.budget.take(A_CALL + once // AN_EDGE)
-            turn, turns = np.zeros(len(order), np.int64), self.turn[writes.txn[mine]]
-            turn[writes.txn[mine]] = turns
+            causes.budget.take(SETUP_STEPS + once // EDGES_PER_STEP)
+            turn, positions = np.zeros(len(order), np.int64), self.turn[writes.txn[mine]]
+            turn[writes.txn[mine]] = positions
             run.session_clock(*causes.forward, order, turn, clock)
             first = np.append(0, np.cumsum(np.bincount(writes.key[mine], minlength=len(self.txns.keys))))
-            write, read = self._pairs(run.seen_in_session, self.table, self.first, clock, turn, turns, first)
+            write, read = self._pairs(run.seen_in_session, self.table, self.first, clock, turn, positions, first)
             yield mine[write], read
