@@ -38,10 +38,12 @@ def failover(raft: Raft) -> Finding:
         + f" (term {c['term']}): {duration(c['duration, ns'])} after {c['from']}'s last sign of life"
         for c in sorted(longest, key=lambda change: change["term"])
     ]
-    phrases += [count(len(changes) - MAX_LISTED, "faster failover")] * (len(changes) > MAX_LISTED)
+    if len(changes) > MAX_LISTED:
+        phrases.append(count(len(changes) - MAX_LISTED, "faster failover"))
     if stalls:
         lengths = [duration(ns) for ns in sorted(stalls, reverse=True)[:MAX_LISTED]]
-        lengths += [count(len(stalls) - MAX_LISTED, "shorter period")] * (len(stalls) > MAX_LISTED)
+        if len(stalls) > MAX_LISTED:
+            lengths.append(count(len(stalls) - MAX_LISTED, "shorter period"))
         phrases.append(f"unavailable for {duration(sum(stalls))}: no operation succeeded for {listed(lengths)}")
     return Finding(0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases))
 

@@ -216,7 +216,8 @@ def durability(p: Partitions) -> Finding:
         why,
         examined=int(received.sum()) + len(passed),
         rests_on=(Statement(Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"),)
-        * bool(sure.any()),
+        if sure.any()
+        else (),
     )
 
 
@@ -259,7 +260,9 @@ def order(p: Partitions) -> Finding:
         describe,
         OVERTAKEN if overtaken[~sure][:1].any() else UNASSIGNED,
         examined=len(got),
-        rests_on=(Statement(Assumed.COVERAGE, "consumers: no seek is left unrecorded (assumed)"),) * bool(proven.any()),
+        rests_on=(Statement(Assumed.COVERAGE, "consumers: no seek is left unrecorded (assumed)"),)
+        if proven.any()
+        else (),
     )
 
 
@@ -293,5 +296,5 @@ def ownership(p: Partitions) -> Finding:
     )
     return every(
         late, answers, describe, why, examined=len(p.delivered),
-        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),) * bool(len(late)),
+        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),) if len(late) else (),
     )  # fmt: skip

@@ -312,9 +312,14 @@ def exactly_once(machines: Machines) -> Finding:
         Assumed.CONVENTION, "every command applied was executed (assumed: smr.executed is not recorded)"
     )
     return Finding(
-        int(of_client.sum()), range(len(repeated)), describe, reasons=machines.without_index("command"),
-        rests_on=machines.rests_on + (assumed,) * (not is_recorded(machines.execution, "smr.executed")),
-    )  # fmt: skip
+        int(of_client.sum()),
+        range(len(repeated)),
+        describe,
+        reasons=machines.without_index("command"),
+        rests_on=machines.rests_on
+        if is_recorded(machines.execution, "smr.executed")
+        else (*machines.rests_on, assumed),
+    )
 
 
 def _executed_again(machines: Machines, executed: Bool) -> Int64:

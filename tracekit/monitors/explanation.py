@@ -76,7 +76,9 @@ def _states(event: Event, refusals: Sequence[Refusal]) -> list[str]:
         values = "; ".join(f"{name} = {_show(vars(refusal.state)[name])}" for name in differing)
         why = "" if one_reason else f": then {refusal.reason.rstrip('.')}"
         lines.append(f"{'Or' if at else 'Either'} {values}{why}.")
-    return lines + [f"{len(refusals) - MAX_STATES:,} more not shown."] * (len(refusals) > MAX_STATES)
+    if len(refusals) > MAX_STATES:
+        lines.append(f"{len(refusals) - MAX_STATES:,} more not shown.")
+    return lines
 
 
 def _table(event: Event, refusals: Sequence[Refusal]) -> dict[str, Any]:

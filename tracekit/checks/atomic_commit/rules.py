@@ -235,11 +235,20 @@ def commit_when_possible(transactions: Transactions) -> Finding:
         return _why_unclear(transactions, voters[open_], VOTE)
 
     return _each_transaction(
-        transactions, decisions, answers, describe, why, reasons=transactions.doubts(VOTE, DECISION),
-        rests_on=(Statement(Assumed.FAULTS, "failures: only those that are recorded"),) * bool((answers == NO).any()),
-        facts={"aborted before all votes had come": len(unique(made.txn[all_knew == NO])),
-               "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (no_failure == NO)]))},
-    )  # fmt: skip
+        transactions,
+        decisions,
+        answers,
+        describe,
+        why,
+        reasons=transactions.doubts(VOTE, DECISION),
+        rests_on=(Statement(Assumed.FAULTS, "failures: only those that are recorded"),)
+        if (answers == NO).any()
+        else (),
+        facts={
+            "aborted before all votes had come": len(unique(made.txn[all_knew == NO])),
+            "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (no_failure == NO)])),
+        },
+    )
 
 
 @commit_rule("atomic-commit.termination", "yes vote", method="a decision for each yes vote")
@@ -279,7 +288,8 @@ def termination(transactions: Transactions) -> Finding:
         reasons=reasons,
         facts={"undecided": len(waiting)},
         rests_on=(Statement(Assumed.COVERAGE, "quiescence: nothing moved any more at the end (declared)"),)
-        * bool(len(waiting) and not excuse),
+        if len(waiting) and not excuse
+        else (),
     )
 
 

@@ -171,8 +171,14 @@ class HybridClocks(LogicalClocks):
 def hybrid(clocks: HybridClocks) -> Finding:
     """Recorded hybrid logical clocks grow along each process and across each message, and track physical time."""
     halves = (
-        Statement(Why.FIELD_MISSING, f"{clocks.halves:,} events have one half of a timestamp ({' or '.join(COLUMNS)})"),
-    ) * bool(clocks.halves)
+        (
+            Statement(
+                Why.FIELD_MISSING, f"{clocks.halves:,} events have one half of a timestamp ({' or '.join(COLUMNS)})"
+            ),
+        )
+        if clocks.halves
+        else ()
+    )
     return clocks.finding(facts=_leads(clocks), reasons=halves)
 
 

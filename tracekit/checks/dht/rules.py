@@ -280,7 +280,8 @@ def movement(ring: Ring) -> Finding:
         rests_on=(
             Statement(Assumed.CONVENTION, "placement: copies belong to the first hosts that follow a key (assumed)"),
         )
-        * (NO in answers),
+        if NO in answers
+        else (),
     )
 
 

@@ -58,8 +58,8 @@ def mutual_exclusion(locks: Locks) -> Finding:
             how = f" ({one} {'released it only at' if released else 'held it until'} {locks.event(ends[0])})"
         skew, subject = holdings.excuse(*pair), locks.lock_name(first, unnamed="The lock")
         return lock_violation(
-            locks,
-            "held-by-two", f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
+            locks, "held-by-two",
+            f"{subject} was granted to {two} while {one} still held it{how}.{skew_note(skew)}",
             [(first, locks.begins(first)), (second, f"{locks.begins(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], "tokens": tokens[tokens >= 0], **skew},
             rivals=(first, second),
@@ -157,8 +157,8 @@ def lease(locks: Locks) -> Finding:
         left = f": by {one}'s clock its lease had at least {duration(lasts)} left" if lasts else ""
         skew = holdings.excuse(*pair)
         return lock_violation(
-            locks,
-            "leases-overlap", f"{two} believed that it held {lock} while {one} still did{left}.{skew_note(skew)}",
+            locks, "leases-overlap",
+            f"{two} believed that it held {lock} while {one} still did{left}.{skew_note(skew)}",
             [*((at, locks.text(at)) for at in (first, *ends)), (second, f"{locks.text(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], **skew, **({"overlap_ns": lasts} if lasts else {})},
             rivals=(first, second),
@@ -257,7 +257,8 @@ def timestamp_order(locks: Locks) -> Finding:
         doubt=holdings.doubt,
         rests_on=(holdings.order,),
         reasons=(Statement(Why.FIELD_MISSING, f"{count(without, 'grant')} without lock.timestamp"),)
-        * (without > 0 and len(grants) > 0),
+        if without > 0 and len(grants) > 0
+        else (),
     )
 
 
@@ -324,7 +325,7 @@ def fencing(locks: Locks) -> Finding:
             if len(writes)
         ),
         doubt=holdings.doubt or locks.doubt(accepted.at[locks.unnamed[accepted.at]]),
-        rests_on=(holdings.order,) * (len(grants) > 0),
+        rests_on=(holdings.order,) if len(grants) > 0 else (),
     )
 
 

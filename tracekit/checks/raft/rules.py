@@ -183,7 +183,8 @@ def leader_append_only(raft: Raft) -> Finding:
                 Why.FIELD_MISSING, "leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)"
             ),
         )
-        * unstated,
+        if unstated
+        else (),
     )
 
 
@@ -479,7 +480,7 @@ def leader_completeness(raft: Raft) -> Finding:
             Why.EVENTS_MISSING,
             "the leader's log is not recorded, or not all of it (raft.log_from, or raft.last_index and raft.last_term)",
         ),
-        reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),) * full,
+        reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),) if full else (),
         rests_on=logs.rests_on,
     )
 

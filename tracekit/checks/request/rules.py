@@ -207,7 +207,7 @@ def _count_by(r: Requests, spans: Int64, words: Callable[[int], str]) -> Sequenc
         counts[words(int(spans[first[k]]))] += int(times[k])
     common = counts.most_common(MAX_KEPT)
     rest = len(spans) - sum(number for _, number in common)
-    return common + [("others", rest)] * (rest > 0)
+    return [*common, ("others", rest)] if rest > 0 else common
 
 
 def _summarize(counted: Sequence[tuple[str, int]]) -> str:
