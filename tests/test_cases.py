@@ -26,12 +26,15 @@ def test_a_case(case: dict[str, Any], monkeypatch: pytest.MonkeyPatch, capsys: p
     with pytest.raises(SystemExit) as exit_of:
         main(["analyze", *case["run"], "--format", "json"])
     assert exit_of.value.code in _each(case["exit"]), case["why"]
-    out = capsys.readouterr().out
+    result = json.loads(capsys.readouterr().out or "{}")
     if "events" in case:
-        assert json.loads(out)["trace"]["events"] == case["events"]
-    found = {check["check"]: check for check in json.loads(out)["checks"]} if out else {}
+        assert result["trace"]["events"] == case["events"]
+    found = {check["check"]: check for check in result.get("checks", ())}
     for name, verdict in case.get("checks", {}).items():
         assert name in found and found[name]["verdict"] in _each(verdict), case["why"]
+    if found:
+        codes = [*result["rests_on_codes"], *(code for c in found.values() for code in c["reason_codes"])]
+        assert "other" not in codes
     witnesses = {
         name: [e["event"] for v in check["violations"][:1] for e in v["events"]] for name, check in found.items()
     }

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import code_of
+from tracekit.base.statements import Link, code_of
 from tracekit.errors import CheckFailed, TracekitError, nearest
 
 if TYPE_CHECKING:
@@ -88,10 +88,6 @@ class Step:
     rival: bool = False
 
 
-IN_TURN = ("same process", "same session")
-"""Reasons that the names of two events already give."""
-
-
 @dataclass(frozen=True)
 class Violation:
     """One violation of a property.
@@ -129,10 +125,10 @@ class Violation:
     @property
     def argument(self) -> tuple[str, ...]:
         """The reasons of edges that are whole sentences. They are shown below the steps."""
-        return tuple(edge.reason for edge in self.edges if edge.reason.endswith("."))
+        return tuple(edge.reason for edge in self.edges if code_of(edge.reason) is Link.ARGUMENT)
 
     def _step(self, number: int, event: WitnessEvent, numbers: Mapping[str, int]) -> Step:
-        into = [edge for edge in self.edges if edge.end == event.event and edge.reason not in self.argument]
+        into = [edge for edge in self.edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
         above = self.events[number - 2].event if number > 1 else ""
         edge = next((edge for edge in into if edge.start == above), into[0] if into else None)
         rival = event.event in self.rivals
@@ -144,11 +140,12 @@ class Violation:
 
 def _tie(edge: Edge, adjacent: bool) -> str:
     """Words the link to an earlier step. adjacent: that step is directly above, so it need not be named."""
-    if edge.reason in IN_TURN:
+    link = code_of(edge.reason)
+    if link is Link.PROGRAM_ORDER:
         return "" if adjacent else f"after {edge.start}"
-    if edge.reason == "read-from":
+    if link is Link.READS_FROM:
         return f"written at {edge.start}"
-    if edge.reason.startswith("message"):
+    if link is Link.MESSAGE:
         sender = edge.message[0] if edge.message else edge.start
         return f"{edge.reason} from {sender.rpartition(':')[0] if adjacent or edge.message else edge.start}"
     return edge.reason if adjacent else f"{edge.reason} ({edge.start})"
@@ -242,7 +239,9 @@ def _violation_json(violation: Violation) -> dict[str, Any]:
         "facts": dict(violation.facts),
         "events": [{"event": e.event, "source": e.source, "text": e.text} for e in violation.events],
         "rivals": list(violation.rivals),
-        "edges": [{"from": e.start, "to": e.end, "reason": e.reason} for e in violation.edges],
+        "edges": [
+            {"from": e.start, "to": e.end, "reason": e.reason, "code": str(code_of(e.reason))} for e in violation.edges
+        ],
         "steps": [
             {"event": s.event, "text": s.text, "after": s.after, "tie": s.tie, "message": s.message and list(s.message)}
             for s in violation.steps

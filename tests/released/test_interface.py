@@ -13,6 +13,7 @@ import pytest
 import tracekit
 from tests.released import surface
 from tracekit import CheckResult, Execution, Options, Run, api
+from tracekit.base.statements import Code
 from tracekit.pages import pages
 
 HERE = Path(__file__).parent
@@ -113,3 +114,8 @@ def test_violations_are_named_and_counted_as_baselines_store_them(sample):
     violated = [check for check in tracekit.analyze(sample).required if check.verdict == "violated"]
     found = {c.check: [c.violations_total, *sorted({v.anomaly for v in c.violations})] for c in violated}
     assert found == VIOLATIONS[sample]
+
+
+def test_the_manual_lists_every_code():
+    manual = surface.MANUAL.read_text("utf-8")
+    assert [code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in manual] == []
