@@ -111,7 +111,7 @@ class TestReading:
             assert {p: n for p, n in clock.items() if n} == {p: n for p, n in rows[k]["vclock"].items() if n}
 
     def test_too_many_fields(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(recording, "MOST", 5)
+        monkeypatch.setattr(recording, "MAX_FIELDS", 5)
         trace = read(log(tmp_path / "t.jsonl", *(event(k, **{f"x.{k}": 1}, lamport=k + 1) for k in range(9))))
         assert trace.set_aside.count == 8
         assert "lamport" in trace

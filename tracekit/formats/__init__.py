@@ -1,1 +1,1 @@
-"""Readers of foreign files. The registry finds every module below that has a ``FORMAT`` or ``FORMATS``."""
+"""Readers of file formats. The registry finds every module in this package that defines ``FORMAT`` or ``FORMATS``."""

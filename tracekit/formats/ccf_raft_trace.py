@@ -1,12 +1,12 @@
-"""Raft traces of CCF, the Confidential Consortium Framework: a JSON object a line, tagged `raft_trace` or `tla`.
+"""Raft traces of CCF, the Confidential Consortium Framework: JSON Lines tagged `raft_trace` or `tla`.
 
-Facts about the recorder, from its source (microsoft/CCF, ``src/consensus/aft/raft.h``):
+The reader relies on these facts from CCF's source (microsoft/CCF, ``src/consensus/aft/raft.h``):
 
-- A line shows the node's state at the moment of logging. Receives, `replicate` and `commit` are logged before they act.
-- Of a log only the length is recorded. But a leader appends entries of its own term, and all entries of one
-  AppendEntries have the term `term_of_idx`: that gives the terms.
+- A line shows the node's state when it was logged. Receives, `replicate` and `commit` are logged before they act.
+- Only a log's length is recorded. The terms follow, because a leader appends entries of its own term, and all entries
+  of one AppendEntries have the term `term_of_idx`.
 - A node that changes its role drops the entries after its last signature, which cannot have been committed.
-- Messages have no ids. `raft_trace` logs the answer to a vote request only where it is received.
+- Messages have no ids. `raft_trace` logs the response to a vote request only at its receiver.
 """
 
 from __future__ import annotations
@@ -57,16 +57,16 @@ MESSAGES = {
     0: APPEND, 1: ACK, 3: REQUEST, 4: VOTE, "raft_append_entries": APPEND, "raft_append_entries_response": ACK,
     "raft_request_vote": REQUEST, "raft_request_vote_response": VOTE, "raft_request_pre_vote": "raft.pre_vote",
 }  # fmt: skip
-"""By a packet's `msg`, which is a number in the older schema."""
+"""Message names by a packet's `msg`, which is a number in the older schema."""
 STORING = ("execute_append_entries_sync", "append", "add_configuration", "commit")
-"""What a follower logs only after it has accepted the AppendEntries in hand."""
-BROKEN = "a trace line that is cut off or lacks a field"
-MOST_ENTRIES = 1024
-"""A line adds one entry as a rule. A log that leaps further than this is unknown: that bounds memory."""
+"""A follower logs these only after it has accepted the current AppendEntries."""
+UNREADABLE = "a trace line that is cut off or lacks a field"
+MAX_ENTRIES = 1024
+"""A line normally adds one entry. If a log grows by more than this, it becomes unknown, which bounds memory."""
 NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 """Without the contents of entries, these checks can find a violation but never rule one out."""
 NEED_ELECTIONS = ("raft.leader-quorum", "raft.one-vote-per-term", "raft.vote-up-to-date")
-"""The first leader of a service is appointed, so a whole run may have no election."""
+"""A service's first leader is appointed, so a whole run may have no election."""
 INFERRED = (
     "messages matched by content: the k-th received of identical ones follows the k-th sent (if none is duplicated)",
     "terms of log entries rebuilt by replay of lengths and messages; their commands are not recorded",
@@ -93,9 +93,10 @@ MESSAGE_FIELDS = tuple(f"raft.message_{name}" for name in ("term", "index", "log
 
 
 class Event(NamedTuple):
-    """One line, of either schema.
+    """One line, in either schema.
 
-    configurations: those that are active, each with its index, oldest first. after_gap: an earlier line is broken.
+    configurations: the active ones, oldest first, each with its index.
+    after_gap: whether an earlier line was unreadable.
     """
 
     line: int
@@ -116,11 +117,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one execution in the file; other output and broken lines are set aside. O(n log n).
+    """Reads the file's execution, and skips other output and broken lines. O(n log n).
 
     Raises
     ------
-    TracekitError: TK201 where no line is a trace event.
+    TracekitError: TK201 if no line is a trace event.
     """
     data, rejects = read_bytes(path), Rejects(path.name)
     builder, nodes = TraceBuilder(), defaultdict[str, _Node](_Node)
@@ -148,7 +149,7 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
                 yield _event(raw["msg"], number, after_gap)
         except MALFORMED:
             after_gap = True
-            rejects.add(number, BROKEN, line.decode("utf-8", "replace"))
+            rejects.add(number, UNREADABLE, line.decode("utf-8", "replace"))
 
 
 def _event(msg: Any, line: int, after_gap: bool) -> Event:
@@ -172,12 +173,12 @@ def _event(msg: Any, line: int, after_gap: bool) -> Event:
 
 
 def _name(node: Any) -> str:
-    """``n0`` for the test driver's node 0, which reads better in a sentence."""
+    """Names the test driver's node 0 ``n0``, which reads better in a sentence."""
     return f"n{node}" if typed(node, str).isdecimal() else str(node)
 
 
 def _message(packet: Any, sender: str, receiver: str) -> Message | None:
-    """None for a message that no rule is about."""
+    """Returns a packet's message, or None if no rule is about it."""
     name = MESSAGES.get(packet["msg"])
     if name is None:
         return None
@@ -190,7 +191,7 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
             entry_term=natural(packet["term_of_idx"]),
         )  # fmt: skip
     if name == ACK:
-        reject = packet["success"] not in (0, "OK")  # then `term` may be that of an entry, not of the sender
+        reject = packet["success"] not in (0, "OK")  # in a rejection, `term` may be that of an entry
         return Message(name, sender, receiver, None if reject else term, natural(packet["last_log_idx"]), reject=reject)
     if name == VOTE:
         return Message(name, sender, receiver, term, reject=False) if typed(packet["vote_granted"], bool) else None
@@ -199,7 +200,7 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
 
 
 def _with_votes(events: list[Event]) -> Iterator[Event]:
-    """With a send for each vote of which only the receipt is logged: once the voter has the request and its term."""
+    """Adds a send for each vote that only its receiver logged, as soon as the voter has the request and its term."""
     votes = [(event.message, event.node) for event in events if event.message and event.message.name == VOTE]
     unsent = {vote for vote, _ in votes} - {vote for vote, node in votes if node == vote.sender}
     asked: dict[str, Message] = {}
@@ -218,9 +219,10 @@ class _Node:
 
     Attributes
     ----------
-    starts, terms: its log as runs of entries with one term (None: unknown), each with its first index.
-    request: the AppendEntries that it is working on.
-    late: the term in the middle of which its recording begins; -1: none.
+    starts, terms: the log as runs of entries with the same term. Each run has a first index and a term, None if
+        unknown.
+    request: the AppendEntries that the node is handling.
+    late: the term in the middle of which the node's recording starts, or -1.
     """
 
     def __init__(self) -> None:
@@ -233,7 +235,7 @@ class _Node:
         self.seen = Counter[Message]()
 
     def row(self, event: Event) -> dict[str, Any]:
-        """The row of the node's next event."""
+        """Returns the row for the node's next event."""
         if not self.last and event.term and not event.function.startswith(("become_", "bootstrap")):
             self.late = event.term
         if event.role is None and self.last and self.last.term == event.term:
@@ -250,10 +252,10 @@ class _Node:
             self.request = message if message.name == APPEND and not sends else self.request
             row.update(zip(MESSAGE_FIELDS, message[3:-1], strict=True))
             row["kind"], row["peer"] = ("send", message.receiver) if sends else ("receive", message.sender)
-            # Made of the content, so that sender and receiver agree on it even if their logs are two files.
+            # The id derives from the content, so sender and receiver agree on it even if they log to separate files.
             content = repr((*message, self.seen[message])).encode()
             row["name"] = message.name
-            # Where an identical message may have been sent without a record, counting would match the wrong ones.
+            # If an identical message may have been sent unrecorded, counting would match the wrong pair.
             uncounted = sends and (event.after_gap or event.term == self.late)
             row["message"] = None if uncounted else blake2b(content, digest_size=7).hexdigest()
             if sends and message.name == VOTE:
@@ -262,7 +264,7 @@ class _Node:
         return row
 
     def _voters(self, event: Event) -> dict[str, Any]:
-        """CCF needs a majority of every active configuration; the oldest and the newest are checked."""
+        """Returns the voters. CCF needs a majority of every active configuration; we check the oldest and newest."""
         active = event.configurations or self.active
         if self.last and len(active) > 1 and active[1][0] <= self.last.commit:
             active = active[bisect_right(active, self.last.commit, key=lambda entry: entry[0]) - 1 :]
@@ -272,9 +274,9 @@ class _Node:
         return {"raft.voters": active[-1][1], "raft.voters_outgoing": active[0][1] if len(active) > 1 else []}
 
     def _log_change(self, event: Event) -> dict[str, Any]:
-        """How the log differs from the one at the node's line before."""
+        """Returns the fields that say how the log changed since the node's previous line."""
         before = self.last.length if self.last else 0
-        start, term = self._written(event, min(before, event.length) + 1)
+        start, term = self._find_write(event, min(before, event.length) + 1)
         if self.last and start > max(before, event.length):
             return {}
         kept, entries = bisect_left(self.starts, start), event.length + 1 - start
@@ -282,19 +284,19 @@ class _Node:
         if entries and self.terms[-1:] != [term]:
             self.starts.append(start)
             self.terms.append(term)
-        if entries > MOST_ENTRIES or (entries and term is None):
+        if entries > MAX_ENTRIES or (entries and term is None):
             return {"raft.log_known_from": event.length + 1, "raft.log_from": event.length + 1, "raft.entry_terms": []}
         rollback = True if event.length < before and not entries else None
         return {"raft.log_from": start, "raft.entry_terms": [term] * entries, "raft.rollback": rollback}
 
-    def _written(self, event: Event, new: int) -> tuple[int, int | None]:
-        """From which index on the log was written, and with which term. new: the first index if none was replaced."""
+    def _find_write(self, event: Event, new: int) -> tuple[int, int | None]:
+        """Returns the first index that was written, and the term. `new` is that index if no entry was replaced."""
         if event.function == "bootstrap":
             return new, event.term
         if self.last and self.last.role == "leader":
             return new, self.last.term
-        request, answer = self.request, event.message
-        acknowledges = answer and answer.name == ACK and answer.sender == event.node and not answer.reject
+        request, response = self.request, event.message
+        acknowledges = response and response.name == ACK and response.sender == event.node and not response.reject
         if request is None or not (acknowledges or event.function in STORING):
             return new, None
         first = (request.log_index or 0) + 1

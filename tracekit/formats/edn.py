@@ -1,6 +1,6 @@
-"""EDN (extensible data notation, github.com/edn-format/edn) as Python values and as canonical JSON.
+"""Parses EDN (extensible data notation, github.com/edn-format/edn) into Python values and canonical JSON.
 
-Complete and unhurried: what a bulk scanner cannot do, and what is written by hand, ends up here.
+This parser is complete but slow. It handles what the bulk scanner cannot, and input written by hand.
 """
 
 from __future__ import annotations
@@ -15,27 +15,27 @@ from typing import Any, NamedTuple
 from tracekit.history.canonical import json_text
 
 MAX_DEPTH = 100
-"""Deeper nesting is refused: no history has it, and whoever walks the value would exhaust the stack."""
+"""Deeper nesting is refused. No real history has it, and walking the value would exhaust the stack."""
 
 
 class EdnError(ValueError):
-    """The text is not EDN, or cannot be expressed as JSON; the message says why."""
+    """The text is not EDN, or cannot be expressed as JSON."""
 
 
 class Keyword(str):
-    """``:ok``, without the colon."""
+    """A keyword such as ``:ok``, without the colon."""
 
     __slots__ = ()
 
 
 class Symbol(str):
-    """``foo/bar``."""
+    """A symbol such as ``foo/bar``."""
 
     __slots__ = ()
 
 
 class Tagged(NamedTuple):
-    """``#inst "2020"``: a tag and the value behind it."""
+    """A tag and its value, such as ``#inst "2020"``."""
 
     tag: str
     value: Any
@@ -71,14 +71,14 @@ _WORDS = {"nil": None, "true": True, "false": False}
 
 
 def parse(text: str) -> Any:
-    """The one form that the text consists of.
+    """Parses a text that consists of exactly one form, in linear time.
 
-    Lists and vectors come as ``list``, sets as ``frozenset``-like ``Tagged("#", list)``, maps as lists of pairs in
-    ``Tagged("{", ...)``: EDN's keys need not be hashable in Python. Linear time.
+    Lists and vectors become ``list``. Sets become ``Tagged("{}", members)`` and maps ``Tagged("{", pairs)``, because
+    EDN's keys need not be hashable in Python.
 
     Raises
     ------
-    EdnError: not one form, or nested deeper than `MAX_DEPTH`.
+    EdnError: if the text is not one form, or is nested deeper than `MAX_DEPTH`.
     """
     value, end = read(text, 0)
     if skip_space(text, end) != len(text):
@@ -87,13 +87,13 @@ def parse(text: str) -> Any:
 
 
 def skip_space(text: str, position: int) -> int:
-    """The place behind blanks, commas and comments."""
+    """Returns the position after any whitespace, commas and comments."""
     match = _SPACE.match(text, position)
     return match.end() if match else position
 
 
 def read(text: str, position: int) -> tuple[Any, int]:
-    """The form at `position` and the place behind it. Raises EdnError."""
+    """Returns the form at `position` and the position after it. Raises EdnError."""
     root: list[Any] = []
     stack = [_Frame("", root)]
     while not root:
@@ -118,7 +118,7 @@ def read(text: str, position: int) -> tuple[Any, int]:
 
 
 def _deliver(stack: list[_Frame], value: Any) -> None:
-    """Hands a finished form to whatever waits for it: a collection, a tag or a discard."""
+    """Passes a finished form to the enclosing collection, tag or discard."""
     while stack[-1].opened.startswith("#") and stack[-1].opened != "#{":
         prefix = stack.pop().opened
         if prefix == "#_":
@@ -182,20 +182,20 @@ def is_map(value: Any) -> bool:
 
 
 def to_json(value: Any) -> str:
-    """A parsed form as canonical JSON: no blanks, keys sorted, sets sorted, keywords and symbols as strings.
+    """Returns a parsed form as canonical JSON. Sets are sorted, and keywords and symbols become strings.
 
     Raises
     ------
-    EdnError: two keys of a map become the same JSON key.
+    EdnError: if two keys of a map become the same JSON key.
     """
-    return json_text(_plain(value))
+    return json_text(_to_plain(value))
 
 
-def _plain(value: Any) -> Any:
+def _to_plain(value: Any) -> Any:
     if isinstance(value, Tagged):
-        return _plain_tagged(value)
+        return _tagged_to_plain(value)
     if isinstance(value, list):
-        return [_plain(item) for item in value]
+        return [_to_plain(item) for item in value]
     if isinstance(value, float) and not math.isfinite(value):
         return str(value)
     if isinstance(value, Fraction):
@@ -204,30 +204,30 @@ def _plain(value: Any) -> Any:
         near = float(value)
         return near if math.isfinite(near) and Decimal(repr(near)) == value else str(value)
     if isinstance(value, str):
-        return value.encode("utf-8", "replace").decode()  # an escape may have named half of a surrogate pair
+        return value.encode("utf-8", "replace").decode()  # an escape may be half of a surrogate pair
     return value
 
 
-def _plain_tagged(value: Tagged) -> Any:
+def _tagged_to_plain(value: Tagged) -> Any:
     if value.tag == "{":
-        plain = {_key(key): _plain(item) for key, item in value.value}
+        plain = {_key(key): _to_plain(item) for key, item in value.value}
         if len(plain) != len(value.value):
             raise EdnError("two keys of a map are the same in JSON")
         return plain
     if value.tag == "{}":
-        return sorted((_plain(item) for item in value.value), key=json_text)
+        return sorted((_to_plain(item) for item in value.value), key=json_text)
     if value.tag in ("inst", "uuid") or value.tag.startswith("jepsen."):
-        return _plain(value.value)
-    return {f"#{value.tag}": _plain(value.value)}
+        return _to_plain(value.value)
+    return {f"#{value.tag}": _to_plain(value.value)}
 
 
 def _key(key: Any) -> str:
-    plain = _plain(key)
+    plain = _to_plain(key)
     return plain if isinstance(plain, str) else json_text(plain)
 
 
 def plain_map(value: Any) -> str:
-    """A map as EDN on one line, without discards or comments, every key a keyword or string. EdnError: not a map."""
+    """Writes a map as one line of EDN, with only keywords and strings as keys. Raises EdnError if it is not a map."""
     if not is_map(value):
         raise EdnError("not a map")
     return "{" + ", ".join(f"{_write_key(_key(key))} {_write(item)}" for key, item in value.value) + "}"

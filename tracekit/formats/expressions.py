@@ -1,4 +1,4 @@
-"""Regular expressions that come with a file or a mapping: matched by RE2, in linear time whatever they say."""
+"""Regular expressions that come from a file or a mapping. RE2 matches them, so any expression takes linear time."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from tracekit.trace.columns import numbers_of
 
 MAX_LENGTH = 4000
 _TOKEN = re.compile(
-    r"\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]"  # an escaped character, a class: a bracket in them is none
+    r"\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]\\])*\]"  # a parenthesis that is escaped or in a set does not open a group
     r"|\((?P<named>\?P?<(?P<name>[A-Za-z_]\w*)>)|\((?!\?)",
     re.DOTALL,
 )
 _REPEATED = re.compile(r"(?:.*\))?(?:[*+]|\{\d)")
-"""What repeats the atom before it, or a group that it may be in."""
+"""Matches a repetition of the preceding atom, or of a group that may contain it."""
 NOT_IN_RE2 = re.compile(r"\(\?<?[=!>]|\\[1-9]|[*+?}]\+")
-"""What RE2 leaves out, for no engine that has it ends in linear time."""
+"""Features that RE2 omits because they cannot be matched in linear time."""
 
 
 @immutable_value
 class Expression:
-    """An expression that RE2 takes.
+    """An expression that RE2 accepts.
 
     Attributes
     ----------
-    text: as RE2 has it, ``^`` and ``$`` meaning lines; groups without a name keep nothing.
-    groups: the names of the others, in order.
+    text: in RE2's syntax. ``^`` and ``$`` match at line breaks, and only named groups capture.
+    groups: the names of the groups, in order.
     """
 
     text: str
@@ -41,33 +41,34 @@ class Expression:
 
     @property
     def local(self) -> bool:
-        """Whether a match evidently depends on a few lines only: nothing that takes a line feed is repeated."""
-        if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):  # flags, ends of the text, codes
+        """Whether a match clearly depends on only a few lines, because nothing that matches a line feed is repeated."""
+        if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):  # flags, anchors, character codes
             return False
         atoms = (token for token in _TOKEN.finditer(self.text) if token[0][0] != "(")
         feeds = [atom for atom in atoms if Expression(atom[0], ()).found_in(pa.array(["\n"]))[0]]
         return not any(_REPEATED.match(self.text, atom.end()) for atom in feeds)
 
     def found_in(self, texts: pa.Array) -> NDArray[np.bool_]:
-        """Shape (n,): which texts have a match; false for an absent one."""
+        """Returns which strings contain a match. A null does not."""
         return numbers_of(pc.match_substring_regex(texts, self.text).fill_null(False))
 
     def extract(self, texts: pa.Array) -> pa.StructArray:
-        """What each group finds at the first match in each text; null where there is no match. O(characters)."""
+        """Returns the groups of each string's first match, or null if it has none. O(characters)."""
         return pc.extract_regex(texts, self.text)
 
 
 def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: bool = False) -> Expression:
-    """An expression in the syntax of RE2, JavaScript or Python, as far as they agree.
+    """Compiles an expression in the syntax that RE2, JavaScript and Python have in common.
 
     Parameters
     ----------
-    wanted: names of groups that it must have.
-    unnamed: where no group has a name, those without one count, as ``_0``, ``_1``, ...; without any, the whole match.
+    wanted: the names of groups that it must have.
+    unnamed: if no group has a name, capture the unnamed ones as ``_0``, ``_1``, ..., or the whole match if there are
+        none.
 
     Raises
     ------
-    TracekitError: TK203 where RE2 does not take it, or a group is missing.
+    TracekitError: TK203 if RE2 rejects the expression or a group is missing.
     """
     groups: list[str] = []
     count_all = unnamed and not any(token["name"] for token in _TOKEN.finditer(text[:MAX_LENGTH]))
@@ -105,7 +106,7 @@ def unusable(text: str, at: str, problem: str, help: str | None = None) -> Trace
 
 
 def re2_problem(expression: Expression) -> str:
-    """Why RE2 does not take it; empty where it does."""
+    """Returns why RE2 rejects the expression, or an empty string if it accepts it."""
     if len(set(expression.groups)) < len(expression.groups):
         return "each name for one group only"
     try:

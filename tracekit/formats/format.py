@@ -11,18 +11,18 @@ from tracekit.trace.trace import Trace
 
 @dataclass(frozen=True)
 class Format:
-    """A way in which executions are written down; its module has it as ``FORMAT``, or several as ``FORMATS``.
+    """A file format that holds executions. A reader's module defines it as ``FORMAT``, or several as ``FORMATS``.
 
     Attributes
     ----------
-    name: as in ``--from``.
-    can_read: from a path and the file's first 64 KiB (of its decompressed contents where it is gzip).
-    read: every execution in the file, in its order. Raises TracekitError TK2xx for a file that is not of the format;
-        single bad rows are set aside.
-    example: a line or two as they stand in such a file.
-    can_read_folder: whether `read` takes this folder as a whole.
-    refines: a more general format that recognises such files too, and gives way.
-    fallback: it is recognised only where no other format is.
+    name: the name used with ``--from``.
+    can_read: recognises the format from a path and the first 64 KiB of the decompressed file.
+    read: returns every execution in the file, in order. It skips single bad rows, and raises TracekitError TK2xx if the
+        file is not in this format.
+    example: a line or two from such a file.
+    can_read_folder: whether `read` accepts this folder as a whole.
+    refines: a more general format that also recognises these files. This format takes precedence over it.
+    fallback: use this format only if no other recognises the file.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""Fields of parsed JSON records, checked as they are taken: a reader sets a record aside if it is `MALFORMED`."""
+"""Checks the fields of parsed JSON records as they are read. A reader skips a record that raises `MALFORMED`."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from typing import TypeVar
 T = TypeVar("T")
 
 MALFORMED = (AttributeError, LookupError, TypeError, ValueError)
-"""What is raised by a record that is no JSON, or has another shape than expected."""
+"""The exceptions raised by a record that is not JSON or has an unexpected shape."""
 
 
 def typed(value: object, kind: type[T]) -> T:
-    """The value. Raises TypeError if it has another type; a bool is no int."""
+    """Returns the value, or raises TypeError if it has another type. A bool does not count as an int."""
     if type(value) is not kind:
         raise TypeError(kind)
     return value
 
 
 def natural(value: object) -> int:
-    """An integer from 0 to below 2^62, so that a sum of two fits a column. Raises ValueError for anything else."""
+    """Returns an integer in [0, 2^62), so that the sum of two fits an int64. Raises ValueError for anything else."""
     if type(value) is not int or not 0 <= value < 1 << 62:
         raise ValueError(value)
     return value

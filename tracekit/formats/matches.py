@@ -1,4 +1,4 @@
-"""Where a regular expression matches in a whole text, as arrays."""
+"""Finds all matches of a regular expression in a whole file, and returns their positions as arrays."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from tracekit.trace.columns import Column, from_arrow
 
 BATCH = 1 << 16
 MARK = b"\1"
-MOST_GROUPS = 9
+MAX_GROUPS = 9
 PIECE, OVERLAP = 1 << 23, 1 << 18
-"""Bytes of a long text that one processor searches at a time, and how far it looks into the next piece."""
+"""A long text is searched in parallel, in pieces of `PIECE` bytes that extend `OVERLAP` bytes into the next piece."""
 
 
 @immutable
-class Found:
-    """The matches of an expression, but for matches of nothing.
+class Matches:
+    """The non-empty matches of an expression.
 
     Attributes
     ----------
-    spans: int64, shape (n, 2): where each match stands in the text that was searched.
-    text: what the groups found, back to back with other things.
-    groups: for each named group int64, shape (n, 2): where in `text` its finds stand.
+    spans: int64, shape (n, 2): the range of each match in the searched text.
+    text: a buffer that contains what the groups captured, among other things.
+    groups: for each named group, int64, shape (n, 2): the ranges of its captures in `text`.
     """
 
     spans: Int64
@@ -40,24 +40,24 @@ class Found:
     groups: dict[str, Int64]
 
     def of(self, group: str, match: int) -> bytes:
-        """What a group found in one match."""
+        """Returns what a group captured in one match."""
         begin, end = self.groups[group][match].tolist()
         return bytes(self.text[begin:end])
 
 
-def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Found:
-    """All matches of an expression that came with a file, across lines, left to right.
+def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Matches:
+    """Finds all matches of a user's expression, from left to right. Matches may span lines.
 
-    A long text is searched in pieces, on all processors, if the expression is local and neighbouring pieces agree.
+    A long text is searched in parallel pieces if the expression is local and neighbouring pieces agree.
 
     Raises
     ------
-    TracekitError: TK203 for more groups than RE2 can write.
+    TracekitError: TK203 if the expression has more groups than an RE2 replacement can refer to.
     """
-    if len(expression.groups) > MOST_GROUPS:
+    if len(expression.groups) > MAX_GROUPS:
         raise TracekitError(
             "TK203", "the regular expression has too many named groups", at=at, found=f"{len(expression.groups)}",
-            want=f"at most {MOST_GROUPS}", help="(?:...) groups without a name",
+            want=f"at most {MAX_GROUPS}", help="(?:...) groups without a name",
         )  # fmt: skip
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
     if len(cuts) == 2 or not expression.local:
@@ -68,13 +68,14 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
 
     stretches = [(line_after(a) if a > begin else a, line_after(b + OVERLAP)) for a, b in pairwise(cuts)]
     pieces = parallel_map(lambda stretch: _search(expression, data, *stretch), stretches)
-    return _spliced(pieces) or _search(expression, data, begin, end)
+    return _splice(pieces) or _search(expression, data, begin, end)
 
 
-def _spliced(pieces: list[Found]) -> Found | None:
-    """The matches of overlapping pieces, each once; None unless all neighbours have two in common.
+def _splice(pieces: list[Matches]) -> Matches | None:
+    """Merges the matches of overlapping pieces. Returns None unless all neighbours have two matches in common.
 
-    A piece may begin within a match, and end within one. After a match that both have, both searches go on alike.
+    A piece may start or end in the middle of a match. After a match that both pieces contain, both searches proceed
+    identically.
     """
     firsts, lasts = [0], []
     for one, other in pairwise(pieces):
@@ -86,7 +87,7 @@ def _spliced(pieces: list[Found]) -> Found | None:
         firsts.append(int(there[same[0]]) + 1)
     offsets = accumulate((len(piece.text) for piece in pieces), initial=0)
     kept = list(zip(pieces, map(slice, firsts, [*lasts, None]), offsets, strict=False))
-    return Found(
+    return Matches(
         np.concatenate([piece.spans[some] for piece, some, _ in kept]),
         np.concatenate([np.frombuffer(piece.text, np.uint8) for piece in pieces]).data,
         {
@@ -96,8 +97,8 @@ def _spliced(pieces: list[Found]) -> Found | None:
     )
 
 
-def _search(expression: Expression, data: bytes, begin: int, end: int) -> Found:
-    """RE2 itself writes each match and its groups between marks, so that no loop over matches is needed."""
+def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:
+    """Has RE2 rewrite each match as its groups between marker bytes, which avoids a Python loop over matches."""
     parts = len(expression.groups) + 1
     searched = pa.array([data[begin:end].replace(MARK, b" ")], pa.large_string())
     written = MARK + MARK.join(b"\\%d" % part for part in range(parts)) + MARK
@@ -106,15 +107,15 @@ def _search(expression: Expression, data: bytes, begin: int, end: int) -> Found:
     marks = offsets_of(MARK, text).reshape(-1, parts + 1)
     spans = np.stack([marks[:, :-1] + 1, marks[:, 1:]], axis=2)
     lengths = spans[:, 0, 1] - spans[:, 0, 0]
-    longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)  # the marked text than the searched one, so far
+    longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)  # bytes added by the rewriting so far
     starts = begin + marks[:, 0] - np.concatenate([[0], longer[:-1]]) if len(marks) else lengths
     some = lengths > 0
     groups = {name: np.ascontiguousarray(spans[some, place]) for place, name in enumerate(expression.groups, 1)}
-    return Found(np.stack([starts, starts + lengths], axis=1)[some], text, groups)
+    return Matches(np.stack([starts, starts + lengths], axis=1)[some], text, groups)
 
 
 def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> Int64:
-    """Shape (n, groups + 1, 2): the spans of each match of a pattern of our own, and of its groups."""
+    """Returns the ranges of each match of a built-in pattern and of its groups, shape (n, groups + 1, 2)."""
     batches, batch = [], []
     for match in pattern.finditer(data, begin, end):
         batch.append(match.regs)
@@ -125,10 +126,10 @@ def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> I
     return np.concatenate(batches)
 
 
-def set_aside_rest(
+def skip_unmatched_lines(
     data: bytes, begin: int, end: int, matched: Int64, feeds: Int64, rejects: Rejects, reason: str
 ) -> None:
-    """Sets aside the lines that are not blank and belong to none of the spans."""
+    """Records as skipped the non-blank lines that no match touches."""
     starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
     ends = np.append(starts[1:] - 1, end)
     covered = np.zeros(len(starts) + 1, np.int64)
@@ -145,16 +146,16 @@ def set_aside_rest(
 
 
 def texts_at(data: bytes | memoryview, spans: Int64) -> Column:
-    """A group's texts; absent where it took no part in the match, and where a text is empty."""
+    """Returns the strings in the given ranges as a column. Empty ranges and unmatched groups are absent."""
     present = spans[:, 1] > spans[:, 0]
     ends = np.maximum.accumulate(np.where(present, spans[:, 1], 0))
-    # Spans go forward: they and the gaps between them are the strings of one array over the whole text.
+    # The ranges ascend, so they and the gaps between them form one string array over the whole buffer.
     bounds = np.stack([np.where(present, spans[:, 0], ends), ends], axis=1).reshape(-1)
     strings = pa.LargeStringArray.from_buffers(max(0, len(bounds) - 1), pa.py_buffer(bounds), pa.py_buffer(data))
     texts = strings.take(pa.array(np.arange(0, len(bounds), 2), mask=~present))
     try:
         texts.validate(full=True)
-    except pa.ArrowInvalid:  # the expression cuts through a character
+    except pa.ArrowInvalid:  # a range splits a UTF-8 character
         texts = pa.array([t and t.decode("utf-8", "replace") for t in texts.cast(pa.large_binary()).to_pylist()])
     column = from_arrow(texts)
     assert isinstance(column, Column), "texts are scalars"

@@ -1,9 +1,11 @@
-"""ShiViz logs: events that a regular expression finds, each with its host and its vector clock.
+"""ShiViz logs, in which a regular expression finds each event with its host and vector clock.
 
-The file may begin with two lines, the expression and the delimiter between executions (either may be empty); without
-them, the expressions of ShiViz's own examples, GoVector's, TSViz's and those for one line an event are tried. As in
-ShiViz (js/model/parser.js, github.com/DistributedClocks/shiviz): the named groups `host`, `clock` and `event` are
-required, others are kept; matches are looked for across lines; a clock is JSON and names its host; zero means absent.
+The first two lines may give the expression and the delimiter between executions, and either may be empty. Without
+them, the reader tries the expressions of ShiViz's own examples, of GoVector and TSViz, and some for one-line events.
+
+The rules follow ShiViz (js/model/parser.js, github.com/DistributedClocks/shiviz). The groups `host`, `clock` and
+`event` are required, and others are kept. Matches may span lines. A clock is JSON and must contain its own host. A
+zero component is the same as an absent one.
 """
 
 from __future__ import annotations
@@ -21,9 +23,9 @@ from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.format import Format
-from tracekit.formats.matches import Found, find_marked, set_aside_rest, texts_at
+from tracekit.formats.matches import Matches, find_marked, skip_unmatched_lines, texts_at
 from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
-from tracekit.formats.vector_clocks import Clocks, in_order, read_clocks
+from tracekit.formats.vector_clocks import Clocks, order_by_clocks, read_clocks
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
@@ -37,46 +39,48 @@ EXPRESSIONS = (
     r"^(?<timestamp>\d{10,19}) (?<event>.*)\n(?<host>\S*) (?<clock>{.*})",  # TSViz
     r"^(?<timestamp>\d{10,19}) (?<host>\S*) (?<clock>{.*})\n(?<event>.*)",  # GoVector with times
     r"\[(?<priority>\w+)\] \[(?<date>[^\]\n]*)\] \S+ \[akka:\S*/(?<host>\w+)\] (?<clock>{.*?}) (?<event>.*)",  # Akka
-    # One line an event, with the text last, first, or between.
+    # One line per event, with the text last, first or in the middle.
     r"^(?:.*[ \[(])?(?<host>[^\s\[\]()]+?)[\]):]* (?<clock>{[^{}\n]*}) (?<event>.+)",
     r"^(?<event>.+) (?<host>\S+) (?<clock>{[^{}\n]*})$",
     r"^[\[(]?(?<host>[^\s\[\]()]+?)[\]):]* (?<event>.+) (?<clock>{[^{}\n]*})$",
     r"^(?<clock>{[^{}\n]*}) (?<host>\S+) (?<event>.+)",
 )
-"""Tried on files that name none."""
+"""The expressions that are tried if the file gives none."""
 DELIMITER = r"^=== (?<trace>.*) ===$"
 GROUPS = ("host", "clock", "event")
 SAMPLE = 1 << 16
-PATIENCE_S, SLOWEST = 5.0, 1_000_000
-"""Seconds that a search may take, and bytes for each further second; 30 times as many are usual. RE2 finds one match in
-linear time, but an expression may make it look to the end of the log for each."""
+SEARCH_LIMIT_S, MIN_BYTES_PER_S = 5.0, 1_000_000
+"""A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is usually 30 times as
+fast. RE2 finds one match in linear time, but an expression can make it scan to the end of the log for every match.
+"""
 INFERRED = "expression: {}, of those that are built in the one that fits best"
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
-"""A host and the clock that names it."""
+"""Matches a host followed by a clock that contains it."""
 _VISIBLE = re.compile(rb"\S")
 _HEADER = re.compile(rb"[^\n]*\(\?P?<(?:host|clock|event)>[^\n]*")
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the first line is an expression with the three groups, or one of the known ones finds an event."""
+    """Whether the first line is an expression with the three groups, or a built-in expression finds an event."""
     text = head.decode("utf-8", "replace").encode().replace(b"\r\n", b"\n")
     if _HEADER.match(text):
         return all(re.search(rb"\(\?P?<%s>" % group.encode(), text.split(b"\n", 1)[0]) for group in GROUPS)
-    return _best(text)[1] > 0
+    return _best_expression(text)[1] > 0
 
 
 def read(path: Path) -> list[Trace]:
-    """Every execution in the file, ``file#1`` and so on where there are several; a delimiter's `trace` is its label.
+    """Reads every execution in the file. If there are several, they are named ``file#1``, ``file#2`` and so on.
 
-    All events are internal: a ShiViz log says no more of messages than the clocks do.
+    The delimiter's group `trace` labels an execution. All events are internal, because a ShiViz log shows messages only
+    through its clocks.
 
     Raises
     ------
-    TracekitError: TK201 where the expression finds no event, TK203 where it cannot be used.
+    TracekitError: TK201 if the expression finds no event, TK203 if it cannot be used.
     """
     data = read_bytes(path)
-    data = data.replace(b"\r\n", b"\n") if b"\r" in data else data  # one byte is found ten times faster than two
-    allowed = PATIENCE_S + len(data) / SLOWEST
+    data = data.replace(b"\r\n", b"\n") if b"\r" in data else data  # finding one byte is ten times faster than two
+    allowed = SEARCH_LIMIT_S + len(data) / MIN_BYTES_PER_S
     try:
         expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)
     except TimeoutError:
@@ -86,19 +90,19 @@ def read(path: Path) -> list[Trace]:
         ) from None  # fmt: skip
     feeds = offsets_of(b"\n", data)
     traces = []
-    for number, (begin, end, label, found) in enumerate(stretches, 1):
+    for number, (begin, end, label, matches) in enumerate(stretches, 1):
         name = f"{path}#{number}" if len(stretches) > 1 else str(path)
         rejects = Rejects(path.name)
-        set_aside_rest(data, begin, end, found.spans, feeds, rejects, NOT_MATCHED)
+        skip_unmatched_lines(data, begin, end, matches.spans, feeds, rejects, NOT_MATCHED)
         run = Run(other={"execution": label}) if label else Run()
-        traces.append(_trace(path, name, found, feeds, rejects, run, inferred))
+        traces.append(_trace(path, name, matches, feeds, rejects, run, inferred))
     if not any(len(trace) for trace in traces):
         raise wrong_format(path, NAME, first_line(data), f"events that {expression.text} finds")
     return traces
 
 
-def _search(path: Path, data: bytes) -> tuple[Expression, list[tuple[int, int, str, Found]], tuple[str, ...]]:
-    """The expression; where each execution begins and ends, its label and its events; what was inferred."""
+def _search(path: Path, data: bytes) -> tuple[Expression, list[tuple[int, int, str, Matches]], tuple[str, ...]]:
+    """Returns the expression, each execution's range, label and matches, and what had to be inferred."""
     expression, delimiter, start, inferred = _header(path, data)
     stretches = [
         (begin, end, label, find_marked(expression, data, begin, end, str(path)))
@@ -109,7 +113,7 @@ def _search(path: Path, data: bytes) -> tuple[Expression, list[tuple[int, int, s
 
 
 def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int, tuple[str, ...]]:
-    """The expression, the delimiter, where the log begins, and what of it was inferred."""
+    """Returns the expression, the delimiter, the offset at which the log starts, and what had to be inferred."""
     lines = io.BytesIO(data)
     first, second = (lines.readline().decode().strip() for _ in range(2))
     start = lines.tell()
@@ -119,28 +123,29 @@ def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int
     if not first and second:
         delimiter = compile_expression(second, (), f"{path}, line 2")
         if len(find_marked(delimiter, data, start, len(data), str(path)).spans):
-            best, _ = _best(data[start : start + SAMPLE])
+            best, _ = _best_expression(data[start : start + SAMPLE])
             return compile_expression(best, GROUPS, ""), delimiter, start, (INFERRED.format(best),)
-    best, _ = _best(data[:SAMPLE])
+    best, _ = _best_expression(data[:SAMPLE])
     known = compile_expression(DELIMITER, (), "")
     delimited = b"\n=== " in data or data.startswith(b"=== ")
     return compile_expression(best, GROUPS, ""), known if delimited else None, 0, (INFERRED.format(best),)
 
 
-def _best(text: bytes) -> tuple[str, int]:
-    """The built-in expression that explains most lines, and how many; of equals, that with most groups."""
+def _best_expression(text: bytes) -> tuple[str, int]:
+    """Returns the built-in expression that explains the most lines, and their number. More groups break a tie."""
     counts = [
-        _explained(find_marked(compile_expression(e, GROUPS, ""), text, 0, len(text), ""), text) for e in EXPRESSIONS
+        _count_explained(find_marked(compile_expression(e, GROUPS, ""), text, 0, len(text), ""), text)
+        for e in EXPRESSIONS
     ]
     best = max(range(len(counts)), key=lambda k: (counts[k], EXPRESSIONS[k].count("(?<")))
     return EXPRESSIONS[best], counts[best]
 
 
-def _explained(found: Found, text: bytes) -> int:
-    """How many lines are events: the clock names the host, no clock is read as text, and nothing of a line is left."""
+def _count_explained(matches: Matches, text: bytes) -> int:
+    """Counts the lines of plausible events: the clock has the host, the text has no clock, and the line ends there."""
     lines = 0
-    for match, (begin, end) in enumerate(found.spans.tolist()):
-        host, clock, event = (found.of(group, match) for group in GROUPS)
+    for match, (begin, end) in enumerate(matches.spans.tolist()):
+        host, clock, event = (matches.of(group, match) for group in GROUPS)
         named = host and re.fullmatch(rb'\{[^{}]*"%s\\?"\s*:\s*\d[^{}]*\}' % re.escape(host), clock)
         if named and not _CLOCK.search(event) and not text[end:].partition(b"\n")[0].strip():
             lines += 1 + text.count(b"\n", begin, end)
@@ -148,27 +153,29 @@ def _explained(found: Found, text: bytes) -> int:
 
 
 def _executions(data: bytes, delimiter: Expression | None, start: int, at: str) -> list[tuple[int, int, str]]:
-    """Stretches of the log between delimiters, each with the label that the delimiter before it has."""
+    """Returns the byte ranges between delimiters, each with the label of the delimiter before it."""
     if delimiter is None:
         return [(start, len(data), "")]
-    found = find_marked(delimiter, data, start, len(data), at)
-    labels = found.groups.get("trace", np.zeros((len(found.spans), 2), np.int64)).tolist()
-    names = ["", *(str(found.text[begin:end], "utf-8", "replace") for begin, end in labels)]
-    starts, ends = [start, *found.spans[:, 1].tolist()], [*found.spans[:, 0].tolist(), len(data)]
+    matches = find_marked(delimiter, data, start, len(data), at)
+    labels = matches.groups.get("trace", np.zeros((len(matches.spans), 2), np.int64)).tolist()
+    names = ["", *(str(matches.text[begin:end], "utf-8", "replace") for begin, end in labels)]
+    starts, ends = [start, *matches.spans[:, 1].tolist()], [*matches.spans[:, 0].tolist(), len(data)]
     return list(zip(starts, ends, names, strict=True))
 
 
 def _trace(
-    path: Path, name: str, found: Found, feeds: Int64, rejects: Rejects, run: Run, inferred: tuple[str, ...]
+    path: Path, name: str, matches: Matches, feeds: Int64, rejects: Rejects, run: Run, inferred: tuple[str, ...]
 ) -> Trace:
-    data, where = found.text, found.groups["clock"]
-    lines = np.searchsorted(feeds, found.spans[:, 0]) + 1
-    groups = {key: texts_at(data, spans) for key, spans in found.groups.items() if key != "clock"}
+    data, where = matches.text, matches.groups["clock"]
+    lines = np.searchsorted(feeds, matches.spans[:, 0]) + 1
+    groups = {key: texts_at(data, spans) for key, spans in matches.groups.items() if key != "clock"}
     clocks = read_clocks(data, where)
     hosts = groups.pop("host")
-    good = _usable(hosts, clocks, lines, lambda row: found.of("clock", row).decode("utf-8", "replace"), rejects)
+    good = _validate_events(
+        hosts, clocks, lines, lambda row: matches.of("clock", row).decode("utf-8", "replace"), rejects
+    )
     rows = np.flatnonzero(good)
-    ordered = in_order(hosts.take(rows), clocks.take(rows))
+    ordered = order_by_clocks(hosts.take(rows), clocks.take(rows))
     columns: dict[str, AnyColumn] = {"name": groups.pop("event").take(rows)}
     for key, column in groups.items():
         time = _nanoseconds(column.take(rows)) if key == "timestamp" else None
@@ -188,8 +195,8 @@ def _trace(
     )  # fmt: skip
 
 
-def _usable(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Bool:
-    """Events that have a host and a clock that names it; the others are set aside."""
+def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects) -> Bool:
+    """Returns which events have a host and a clock that contains it, and records the others as skipped."""
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}
     host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int64)[hosts.values]
@@ -208,7 +215,7 @@ def _usable(hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], s
 
 
 def _nanoseconds(column: Column) -> Column | None:
-    """Times since 1970 in nanoseconds, as GoVector and TSViz write them; None where some are anything else."""
+    """Reads the nanoseconds since 1970 that GoVector and TSViz write. Returns None if any value is something else."""
     try:
         numbers = np.asarray(column.texts.cast(pa.int64()))  # type: ignore[union-attr]
     except pa.ArrowInvalid:

@@ -1,8 +1,9 @@
-"""JSON Lines as TLA+'s trace validation of EWD998 reads them: messages with vector clocks.
+"""Messages with vector clocks, in the JSON Lines that the TLA+ trace validation of EWD998 reads.
 
-``{"event": ">", "node": 0, "pkt": {"snd": 0, "rcv": 1, "msg": {"type": "pl"}, "vc": {"0": 6, "1": 2}}}``: ``>`` sends,
-``<`` receives, everything else is internal (specifications/ewd998/EWD998ChanTrace.tla, github.com/tlaplus/Examples).
-The clock is the node's after the event. Messages have no identity, so none is recorded.
+``{"event": ">", "node": 0, "pkt": {"snd": 0, "rcv": 1, "msg": {"type": "pl"}, "vc": {"0": 6, "1": 2}}}``
+
+``>`` is a send, ``<`` is a receive, and every other event is internal (specifications/ewd998/EWD998ChanTrace.tla,
+github.com/tlaplus/Examples). The clock is the node's clock after the event. Messages have no ids.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ import pyarrow as pa
 
 from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, constant, first_line, first_lines, numbered_lines, read_bytes, wrong_format
-from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.formats.vector_clocks import Clocks, order_by_clocks
 from tracekit.history.canonical import json_text
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_values
@@ -34,13 +35,13 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one execution in the file; rows may stand in any order, the clocks say which it was.
+    """Reads the file's execution. The lines may be in any order, because the clocks determine it.
 
-    Fields of a message are kept as ``msg.<name>``. A line ``{"N": 5}`` says how many nodes there are.
+    The fields of a message are kept as ``msg.<name>``. A line ``{"N": 5}`` gives the number of nodes.
 
     Raises
     ------
-    TracekitError: TK201 where no line is an event.
+    TracekitError: TK201 if no line is an event.
     """
     data = read_bytes(path)
     rejects = Rejects(path.name)
@@ -62,7 +63,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _event(line: bytes) -> dict[str, Any] | int | str:
-    """A line's event; the number of nodes; or why it is neither."""
+    """Returns a line's event, or the number of nodes, or the reason why it is neither."""
     try:
         row = orjson.loads(line)
     except orjson.JSONDecodeError:
@@ -86,7 +87,7 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], rejects: 
     packets = [event["pkt"] for event in events]
     hosts = from_values([str(event["node"]) for event in events], pa.string())
     assert isinstance(hosts, Column), "texts are scalars"
-    ordered = in_order(hosts, _clocks(packets), [str(node) for node in range(min(run.n or 0, len(events)))])
+    ordered = order_by_clocks(hosts, _clocks(packets), [str(node) for node in range(min(run.n or 0, len(events)))])
     kinds = [KINDS.get(event["event"], "internal") for event in events]
     ends = [{"send": "rcv", "receive": "snd"}.get(kind) for kind in kinds]
     messages: list[dict[str, Any]] = [p["msg"] if isinstance(p.get("msg"), dict) else {} for p in packets]
@@ -123,7 +124,7 @@ def _texts(values: list[Any]) -> AnyColumn:
 
 
 def _scalars(values: list[Any]) -> AnyColumn:
-    """Numbers where all are; else text, JSON where it was none."""
+    """Returns integers if all values are integers. Otherwise values become strings, as JSON where necessary."""
     if all(v is None or (type(v) is int and -(2**63) <= v < 2**63) for v in values):
         return from_values(values, pa.int64())
     return _texts(values)

@@ -1,4 +1,4 @@
-"""From hosts and recorded vector clocks to processes, program order, and the clock column of a trace."""
+"""Derives a trace's processes, program order and clock column from recorded vector clocks."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
 
-BYTES_OF_WORK = 4
-"""Bytes that cost about as much as one event elsewhere."""
-MOST_ENTRIES = 500_000_000
-"""Entries of all vector clocks together, four gigabytes of them."""
+BYTES_PER_STEP = 4
+"""Scanning this many bytes costs about as much as one event does in other kernels."""
+MAX_ENTRIES = 500_000_000
+"""The limit on the entries of all vector clocks together, which is four gigabytes."""
 
 
 @dataclass
 class Clocks:
-    """Vector clocks of n events as entries, in order of events.
+    """The vector clocks of n events as m sparse entries, ordered by event.
 
     Attributes
     ----------
-    row, name, value: int64, shape (m,): the event, the component (into `names`) and its number.
-    bad: shape (n,): true where there is no clock that could be read.
+    row, name, value: int64, shape (m,): each entry's event, its component as an index into `names`, and its value.
+    bad: shape (n,): which events have no readable clock.
     """
 
     names: list[str]
@@ -39,7 +39,7 @@ class Clocks:
     bad: Bool
 
     def take(self, rows: Int64) -> Clocks:
-        """The clocks of some events, given in ascending order."""
+        """Returns the clocks of some events, which must be in ascending order."""
         if len(rows) == len(self.bad):
             return self
         new = np.full(len(self.bad), -1, np.int64)
@@ -49,36 +49,36 @@ class Clocks:
 
 
 def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
-    """The clocks at the spans of a text, each a JSON object of whole numbers, its quotes perhaps escaped. O(bytes).
+    """Parses the clocks in the given byte ranges: JSON objects of integers, maybe with escaped quotes. O(bytes).
 
-    kernel: kernels/json_clocks.py, interpreted or compiled; None: as the work is.
+    kernel: kernels/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
     """
     length = int((spans[:, 1] - spans[:, 0]).sum())
-    kernel = kernel or kernels("json_clocks", length // BYTES_OF_WORK)
+    kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
     room, hosts = 1 << 12, -1
     while hosts < 0:
         table, names = np.zeros(4 * room, np.int64), np.zeros((room, 2), np.int64)
-        name, value = (np.empty(length // 3 + 1, np.int64) for _ in range(2))  # an entry takes four bytes
+        name, value = (np.empty(length // 3 + 1, np.int64) for _ in range(2))  # an entry takes at least four bytes
         ends, bad = np.zeros(len(spans), np.int64), np.zeros(len(spans), np.bool_)
         hosts = kernel.json_clocks(data, spans, table, names, name, value, ends, bad)
         room *= 8
     total = int(ends[-1]) if len(ends) else 0
     row = np.repeat(np.arange(len(spans)), np.diff(ends, prepend=0))
-    texts = [_decoded(data, *span) for span in names[:hosts].tolist()]
+    texts = [_decode(data, *span) for span in names[:hosts].tolist()]
     clocks = Clocks(texts, row, name[:total], value[:total], bad)
-    return _unusual(clocks, data, spans) if bad.any() else clocks
+    return _parse_unusual(clocks, data, spans) if bad.any() else clocks
 
 
-def _decoded(data: bytes | memoryview, start: int, end: int) -> str:
+def _decode(data: bytes | memoryview, start: int, end: int) -> str:
     return str(data[start:end], "utf-8", "replace")
 
 
-def _unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Clocks:
-    """Clocks that the kernel left over, read by a complete parser."""
+def _parse_unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Clocks:
+    """Reads the clocks that the kernel gave up on with a complete JSON parser."""
     codes = {name: code for code, name in enumerate(clocks.names)}
     rows, names, values = [clocks.row], [clocks.name], [clocks.value]
     for row in np.flatnonzero(clocks.bad).tolist():
-        entries = _parse(_decoded(data, *spans[row].tolist()))
+        entries = _parse(_decode(data, *spans[row].tolist()))
         if entries is not None:
             clocks.bad[row] = False
             rows.append(np.full(len(entries), row, np.int64))
@@ -90,7 +90,7 @@ def _unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Clocks:
 
 
 def _parse(text: str) -> dict[str, int] | None:
-    """A clock's entries; None where it is no object of integers that a column can hold."""
+    """Returns a clock's entries, or None unless it is an object of 64-bit integers."""
     for written in (text, text.replace('\\"', '"')):
         try:
             clock = json.loads(written)
@@ -103,7 +103,7 @@ def _parse(text: str) -> dict[str, int] | None:
 
 @dataclass
 class Ordered:
-    """What `in_order` finds: the events' columns."""
+    """The columns that `order_by_clocks` derives."""
 
     processes: tuple[str, ...]
     process: Column
@@ -113,19 +113,18 @@ class Ordered:
     inferred: tuple[str, ...]
 
 
-def in_order(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Ordered:
-    """Processes, each event's place at its process by its own component, and the clock column. O(n log n + entries).
+def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Ordered:
+    """Derives the processes and the clock column, and orders each process's events by its own component.
 
-    Hosts that only clocks name are processes without events. A host called as the pseudo-process of faults gets
-    another name. Events with equal own components keep the order of the file. Every event's host must be in its clock
-    or its own component counts as 0, as ShiViz has it for components.
+    A host that appears only in clocks becomes a process without events. A host named `nemesis` is renamed. Events with
+    equal own components stay in file order. A missing component counts as 0, as in ShiViz. O(n log n + entries).
 
     Raises
     ------
-    TracekitError: TK205 where the clocks are too large to be held.
+    TracekitError: TK205 if the clocks are too large.
     """
     assert hosts.texts is not None, "hosts are text"
-    order = list(dict.fromkeys([*processes, *_appeared(hosts), *clocks.names]))
+    order = list(dict.fromkeys([*processes, *_in_order_of_appearance(hosts), *clocks.names]))
     names = tuple(f"{name} (host)" if name == NEMESIS else name for name in order)
     code = {name: k for k, name in enumerate(order)}
     process = np.array([code.get(text, -1) for text in hosts.texts.to_pylist()], np.int32)[hosts.values]
@@ -134,42 +133,42 @@ def in_order(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Or
     mine = component == process[clocks.row]
     own[clocks.row[mine]] = clocks.value[mine]
     return Ordered(
-        names, Column(process, None, pa.array(names, pa.string())), Column(_places(process, own)),
-        _dense(len(hosts), clocks, component), own, (*_convention(names, process, own),),
+        names, Column(process, None, pa.array(names, pa.string())), Column(_sequence_numbers(process, own)),
+        _to_lists(len(hosts), clocks, component), own, (*_describe_convention(names, process, own),),
     )  # fmt: skip
 
 
-def _appeared(hosts: Column) -> list[str]:
+def _in_order_of_appearance(hosts: Column) -> list[str]:
     assert hosts.texts is not None, "hosts are text"
     codes, first = np.unique(hosts.values, return_index=True)
     return [hosts.text(int(code)) for code in codes[np.argsort(first)]]
 
 
-def _places(process: NDArray[np.int32], own: Int64) -> Int64:
+def _sequence_numbers(process: NDArray[np.int32], own: Int64) -> Int64:
     order = order_by(process, own, np.arange(len(own)))
     starts = np.searchsorted(process[order], process[order])
-    places = np.empty(len(own), np.int64)
-    places[order] = np.arange(len(own)) - starts
-    return places
+    seq = np.empty(len(own), np.int64)
+    seq[order] = np.arange(len(own)) - starts
+    return seq
 
 
-def _dense(rows: int, clocks: Clocks, component: Int64) -> ListColumn:
-    """Lists in order of processes, without zeros at their ends."""
+def _to_lists(rows: int, clocks: Clocks, component: Int64) -> ListColumn:
+    """Returns the clocks as lists in the order of the processes, without trailing zeros."""
     lengths = np.zeros(rows, np.int64)
     nonzero = slice(None) if clocks.value.all() else clocks.value != 0
     np.maximum.at(lengths, clocks.row[nonzero], component[nonzero] + 1)
     offsets = np.concatenate([[0], np.cumsum(lengths)])
-    if offsets[-1] > MOST_ENTRIES:
+    if offsets[-1] > MAX_ENTRIES:
         raise TracekitError(
-            "TK205", "the vector clocks are too large", found=f"{offsets[-1]:,} entries", want=f"{MOST_ENTRIES:,}"
+            "TK205", "the vector clocks are too large", found=f"{offsets[-1]:,} entries", want=f"{MAX_ENTRIES:,}"
         )
     items = np.zeros(offsets[-1], np.int64)
     items[offsets[clocks.row[nonzero]] + component[nonzero]] = clocks.value[nonzero]
     return ListColumn(offsets, Column(items), None if not clocks.bad.any() else ~clocks.bad)
 
 
-def _convention(names: Sequence[str], process: NDArray[np.int32], own: Int64) -> tuple[str, ...]:
-    """How the file counts a process's own events."""
+def _describe_convention(names: Sequence[str], process: NDArray[np.int32], own: Int64) -> tuple[str, ...]:
+    """Describes how the file numbers a process's own events."""
     if not len(own):
         return ()
     first = np.full(len(names), np.iinfo(np.int64).max)

@@ -22,7 +22,7 @@ from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
 from tracekit.formats.times import nanoseconds, resolution
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
-from tracekit.formats.vector_clocks import Clocks, in_order
+from tracekit.formats.vector_clocks import Clocks, order_by_clocks
 from tracekit.history.canonical import json_text
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
@@ -495,7 +495,7 @@ def _clocks(
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}
-    ordered = in_order(
+    ordered = order_by_clocks(
         coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels))),
         Clocks(
             names,

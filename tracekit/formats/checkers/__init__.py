@@ -1,1 +1,1 @@
-"""The input files of other checkers. `sessions` is what those of transactions have in common."""
+"""The input files of other checkers. `sessions` has what the formats for transactions share."""

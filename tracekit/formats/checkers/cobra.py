@@ -1,7 +1,10 @@
-"""Cobra's logs (Tan et al. 2020): a folder with a binary file ``*.log`` for each session.
+"""Cobra's logs (Tan et al. 2020): a folder with one binary file ``*.log`` for each session.
 
-A record is a letter and big-endian numbers of 8 bytes. S and C, start and commit: the transaction, and in some logs a
-time. W: the write's id, key, value. R: the transaction and the id of the write that was read, key, value.
+A record is a letter followed by big-endian numbers of 8 bytes:
+
+    S, C    start and commit: the transaction, and in some logs a time
+    W       the write's id, the key and the value
+    R       the transaction and the id of the write that was read, the key and the value
 """
 
 from __future__ import annotations
@@ -14,32 +17,32 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.formats.checkers.sessions import Steps, damaged, unpacked
+from tracekit.formats.checkers.sessions import Accesses, malformed, unpack_at
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_binary
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace
 
 INITIAL, ABSENT = 0xBEBEEBEE, 0xDEADBEEF
-"""In place of the write that was read: the key had its initial value, or none."""
+"""These replace the id of the write that was read if the key had its initial value, or no value."""
 COLLECTOR = (0x23332333, 0x66666666)
-"""In place of the write that was read: a signal of Cobra's garbage collector, which no session wrote."""
+"""These replace the id of the write that was read in signals of Cobra's garbage collector, which no session wrote."""
 
 
-def _intact(data: bytes) -> tuple[int, int]:
-    """How many bytes at the beginning are whole transactions, and the size of the time in S and C."""
+def _intact_prefix(data: bytes) -> tuple[int, int]:
+    """Returns the length of the prefix that consists of whole transactions, and the size of the time in S and C."""
 
     def end(time: int) -> int:
-        found = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32})*+C\1.{%d})*+" % (time, time), data)
-        return found.end() if found else 0
+        match = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32})*+C\1.{%d})*+" % (time, time), data)
+        return match.end() if match else 0
 
     return max((end(time), time) for time in (0, 8))
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file is no text, and begins with a whole transaction or with many records of one."""
+    """Whether the file is binary, and starts with a whole transaction or with many records of one."""
     long = re.match(rb"(?s)S(?:.{8}){1,2}(?:W.{24}|R.{32}){100}", head)
-    return b"\0" in head and (long is not None or _intact(head)[0] > 0)
+    return b"\0" in head and (long is not None or _intact_prefix(head)[0] > 0)
 
 
 def _logs(folder: Path) -> list[Path]:
@@ -55,11 +58,12 @@ def _is_log(path: Path) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The history of a folder. Ids of writes stand for values: these are hashes, and may repeat. O(bytes).
+    """Reads a folder's history. Write ids replace the values, which are hashes and may repeat. O(bytes).
 
     Raises
     ------
-    TracekitError: TK246 for a log that is damaged or cut off, TK247 for one log of several, TK201 without any step.
+    TracekitError: TK246 if a log is damaged or truncated, TK247 if it is one of several, TK201 if there is no read or
+        write.
     """
     if not path.is_dir() and (others := sum(_is_log(log) for log in _logs(path.parent) if log != path)):
         raise TracekitError(
@@ -67,28 +71,28 @@ def read(path: Path) -> list[Trace]:
             found=f"{count(others, 'other log')} beside it", help=f"name the folder instead: {path.parent}",
         )  # fmt: skip
     logs = _logs(path) if path.is_dir() else [path]
-    tables = [_steps(log) for log in logs]
+    tables = [_read_accesses(log) for log in logs]
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
     txn, write, key, version = np.concatenate(tables, axis=1)
     value = Column(version, (write == 1) | ~isin(version, (INITIAL, ABSENT)))
-    steps = Steps(session, txn * len(logs) + session, write == 1, Column(key), value)
+    steps = Accesses(session, txn * len(logs) + session, write == 1, Column(key), value)
     return [steps.trace(path, "nil", [log.stem for log in logs])]
 
 
-def _steps(log: Path) -> Int64:
-    """Shape (4, n): the transaction's place in the session, whether it writes, the key, and the id of the write."""
+def _read_accesses(log: Path) -> Int64:
+    """Returns each access's transaction number, write flag, key and write id, shape (4, n)."""
     data = read_binary(log)
-    end, time = _intact(data)
+    end, time = _intact_prefix(data)
     if end < len(data):
         want = "a record S, records R and W, and a record C of the same transaction"
-        raise damaged(f"{log}, byte {end}", "a transaction that is damaged or cut off", want)
+        raise malformed(f"{log}, byte {end}", "a transaction that is damaged or cut off", want)
     sizes = np.fromiter(map(len, re.findall(rb"(?s)W.{24}|R.{32}|.{%d}" % (9 + time), data)), np.int64)
     ends = np.cumsum(sizes)
-    letter = unpacked(data, ends - sizes, "u1")
+    letter = unpack_at(data, ends - sizes, "u1")
     step = (letter == ord("R")) | (letter == ord("W"))
     ends, write = ends[step], letter[step] == ord("W")
-    version, key = unpacked(data, ends - 24, ">i8"), unpacked(data, ends - 16, ">i8")
-    signal = ~write & isin(version, COLLECTOR) & (unpacked(data, ends - 32, ">i8") == INITIAL)
+    version, key = unpack_at(data, ends - 24, ">i8"), unpack_at(data, ends - 16, ">i8")
+    signal = ~write & isin(version, COLLECTOR) & (unpack_at(data, ends - 32, ">i8") == INITIAL)
     return np.stack([np.cumsum(~step)[step], write, key, version])[:, ~signal]
 
 

@@ -1,7 +1,7 @@
-"""fastlin's histories of one concurrent object: ``# queue``, then lines of method, value, start and end time.
+"""fastlin's histories of one concurrent object: ``# queue``, then lines of method, value, start time and end time.
 
-The format is described with fastlin (github.com/solarrabbit99/fastlin): the value -1 stands for "empty", and where an
-operation ends at the very time at which another starts, the end comes first.
+As fastlin specifies (github.com/solarrabbit99/fastlin), the value -1 means "empty". If one operation ends exactly when
+another starts, the end comes first.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from tracekit.trace.trace import Trace
 NAME = "fastlin"
 MODELS = {"queue": "queue", "stack": "stack", "priorityqueue": "priority-queue:order=max"}
 METHODS = {"enq": "enqueue", "deq": "dequeue"} | {m: m for m in ("push", "pop", "peek", "insert", "poll")}
-"""Each method with what it is called in a trace."""
+"""The name of each method in a trace."""
 ADDING = ("enq", "push", "insert")
 EMPTY = -1
 _HEADER = re.compile(rb"#\s*(queue|stack|priorityqueue)[ \t]*\r?(?:\n|$)")
@@ -37,14 +37,14 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one history of the file; two events an operation, each operation a client of its own.
+    """Reads the file's history, with two events for each operation.
 
-    The format names no clients, so no two operations are in one program order. `index` ranks the events by time, ends
-    before starts; the time itself has no unit and is kept as `time`.
+    The format has no clients, so each operation gets its own. `index` ranks the events by time, ends before starts. The
+    time has no unit, and is kept as `time`.
 
     Raises
     ------
-    TracekitError: TK201 where the first line names no known type.
+    TracekitError: TK201 if the first line does not name a known type.
     """
     data = read_bytes(path)
     header = _HEADER.match(data)
@@ -95,7 +95,7 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
 
 
 def _ranks(time: Int64, invoke: NDArray[np.bool_]) -> Int64:
-    """Shape (n,): the rank of each event by time, ends before starts; equal events have equal ranks. O(n log n)."""
+    """Ranks the events by time, ends before starts. Equal events get equal ranks. O(n log n)."""
     order = order_by(time, invoke)
     new = np.ones(len(order), np.bool_)
     new[1:] = (np.diff(time[order]) != 0) | (np.diff(invoke[order].astype(np.int8)) != 0)

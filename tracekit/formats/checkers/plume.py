@@ -1,6 +1,6 @@
-"""The text of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023): lines ``r(KEY,VALUE,SESSION,TRANSACTION)``.
+"""The format of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023): lines ``r(KEY,VALUE,SESSION,TRANSACTION)``.
 
-Every key begins with 0. All aborted transactions have the number -1.
+Every key starts at 0. All aborted transactions have the number -1.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, order_by
-from tracekit.formats.checkers.sessions import Steps, Text, begins_with, column, integers
+from tracekit.formats.checkers.sessions import Accesses, Text, column, integers, starts_with_match
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
 from tracekit.trace.columns import numbers_of, texts_of
@@ -22,35 +22,35 @@ ABORTED = -1
 
 
 def read(path: Path) -> list[Trace]:
-    """The one history of the file. O(n log n). Raises TracekitError like `Text` and `Steps.trace`.
+    """Reads the file's history. O(n log n). Raises TracekitError like `Text` and `Accesses.trace`.
 
-    Lines of several transactions may alternate; a session's transactions are in the order of their first lines.
-    Nothing says which aborted steps belong together, so each is a transaction of its own.
+    The lines of different transactions may interleave, and a session's transactions are ordered by their first lines.
+    Nothing says which aborted accesses belong together, so each becomes its own transaction.
     """
     text = Text.of_lines(path, read_bytes(path), STEP, "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with whole numbers")
     at = text.find(b"rw")
     keys, values, sessions, txns = text.fields(b"rw(,)", 4)
     session, number = column(sessions), integers(txns)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
-    names = _by_appearance(number.values) * len(at) + session.values
-    txn = _by_appearance(np.where(aborted, -1 - np.arange(len(at)), names))
+    names = _number_by_appearance(number.values) * len(at) + session.values
+    txn = _number_by_appearance(np.where(aborted, -1 - np.arange(len(at)), names))
     order = order_by(txn)
-    steps = Steps(
+    steps = Accesses(
         session.values[order], txn[order], text.has(b"w", at[order]), integers(keys).take(order),
         integers(values).take(order), aborted[order], text.count(b"\n", at)[order] + 1,
     )  # fmt: skip
     return [steps.trace(path, "0", [f"s{name}" for name in texts_of(session)])]
 
 
-def _by_appearance(numbers: Int64) -> Int64:
-    """Numbers from 0 in the order of their first appearance."""
+def _number_by_appearance(numbers: Int64) -> Int64:
+    """Renumbers values from 0 in the order of their first appearance."""
     return numbers_of(pa.array(numbers).dictionary_encode().indices).astype(np.int64)
 
 
 FORMAT = Format(
     name="plume",
     summary="Plume's and PolySI's histories of transactions, as text",
-    can_read=lambda path, head: begins_with(STEP, head),
+    can_read=lambda path, head: starts_with_match(STEP, head),
     read=read,
     example="w(7,1,0,0)\nr(7,1,1,1)",
 )

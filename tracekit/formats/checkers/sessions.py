@@ -1,6 +1,6 @@
-"""What the formats of isolation checkers share: sessions of transactions that read and write registers, without time.
+"""What the formats of isolation checkers share: sessions of transactions on registers, without times.
 
-A damaged place is an error here, and is not set aside: it may have divided two transactions or two sessions.
+Damaged input is an error here and is never skipped, because it may have separated two transactions or two sessions.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from tracekit.trace.trace import Trace
 
 
 @immutable
-class Steps:
-    """Reads and writes, all of shape (n,). Those of a transaction stand together, and a session's in its order.
+class Accesses:
+    """Reads and writes, as arrays of shape (n,). A transaction's are adjacent, and a session's are in order.
 
     Attributes
     ----------
     session: counted from 0.
-    txn: a number that differs from one transaction to the next.
-    aborted: whether its transaction did; None: none did.
-    line: None where the file has no lines.
+    txn: a number that changes from one transaction to the next.
+    aborted: whether the access's transaction aborted. None if none did.
+    line: None if the file has no lines.
     """
 
     session: Int64
@@ -45,13 +45,14 @@ class Steps:
     line: Int64 | None = None
 
     def trace(self, path: Path, initial: str, sessions: Sequence[str] = ()) -> Trace:
-        """One completion for each transaction. No invocations: they would make up an order in real time. O(n).
+        """Returns one completion per transaction. Invocations would invent a real-time order, so there are none. O(n).
 
-        initial: the value of a key that nobody has written. sessions: their names; without any, s1, s2, ...
+        initial: the value of a key before its first write.
+        sessions: the names of the sessions. The default is s1, s2, ...
 
         Raises
         ------
-        TracekitError: TK201 where there is no read or write.
+        TracekitError: TK201 if there is no read or write.
         """
         if not len(self.txn):
             raise TracekitError("TK201", "the history has no transaction", at=str(path), want="a read or a write")
@@ -71,13 +72,13 @@ class Steps:
 
 @immutable_value
 class Text:
-    """A text that is known to be well-formed, so that single characters tell its parts apart."""
+    """Text that is known to be well-formed, so that single characters are enough to find its parts."""
 
     data: bytes
 
     @classmethod
     def of_lines(cls, path: Path, data: bytes, line: str, want: str) -> Text:
-        """Raises TracekitError TK245 at the first line that is not blank and does not match; `want` says what would."""
+        """Validates every non-blank line. Raises TracekitError TK245 if one fails; `want` is the expected form."""
         lines = all_lines(data)
         wrong = pc.index(pc.match_substring_regex(lines, rf"^\s*(?:{line})?\s*$"), False).as_py()
         if wrong >= 0:
@@ -88,40 +89,40 @@ class Text:
         return cls(data)
 
     def find(self, characters: bytes) -> Int64:
-        """The offsets at which any of the characters stands."""
+        """Returns the offsets of all occurrences of the characters."""
         table = bytes(byte in characters for byte in range(256))
         return np.flatnonzero(np.frombuffer(self.data.translate(table), np.bool_))
 
     def count(self, characters: bytes, before: Int64) -> Int64:
-        """How many of the characters stand before each offset."""
+        """Counts the occurrences of the characters before each offset."""
         return np.searchsorted(self.find(characters), before)
 
     def has(self, character: bytes, at: Int64) -> Bool:
-        """Whether the character stands at each offset."""
-        found: Bool = np.frombuffer(self.data + b"\n", np.uint8)[at] == ord(character)
-        return found
+        """Returns which offsets hold the character."""
+        matches: Bool = np.frombuffer(self.data + b"\n", np.uint8)[at] == ord(character)
+        return matches
 
     def fields(self, separators: bytes, width: int) -> list[pa.Array]:
-        """What stands between separators and blanks, as a table of so many columns."""
+        """Splits the text at separators and whitespace, and returns the fields as `width` columns."""
         blanked = self.data.translate(bytes.maketrans(separators, b" " * len(separators))).strip()
         words = pc.ascii_split_whitespace(pa.array([blanked] if blanked else [], pa.large_string())).values
         return [words.take(np.arange(k, len(words), width)) for k in range(width)]
 
 
-def begins_with(pattern: str, head: bytes) -> bool:
-    """Whether the first thing in a text matches an expression."""
+def starts_with_match(pattern: str, head: bytes) -> bool:
+    """Whether the text starts with a match of the pattern, after any whitespace."""
     return re.match(rb"(?:\xef\xbb\xbf)?\s*+" + pattern.encode(), head) is not None
 
 
 def column(array: pa.Array) -> Column:
-    """Numbers or texts as a column."""
-    found = from_arrow(array)
-    assert isinstance(found, Column), "no lists are given"
-    return found
+    """Converts an array of numbers or strings to a column."""
+    result = from_arrow(array)
+    assert isinstance(result, Column), "no lists are given"
+    return result
 
 
 def integers(array: pa.Array) -> Column:
-    """Numbers of up to 20 digits; as texts where one does not fit int64, as hashes may not."""
+    """Converts numbers of up to 20 digits. They stay strings if one exceeds int64, as a hash may."""
     try:
         return column(array.cast(pa.int64()))
     except pa.ArrowInvalid:
@@ -129,19 +130,19 @@ def integers(array: pa.Array) -> Column:
 
 
 def runs(numbers: Int64) -> Int64:
-    """For each number, how many runs of equal numbers end before it."""
+    """Returns, for each number, how many runs of equal numbers end before it."""
     return np.cumsum(np.diff(numbers, prepend=numbers[:1]) != 0)
 
 
-def unpacked(data: bytes, at: Int64, dtype: str) -> NDArray[np.int64]:
-    """The binary numbers that begin at these offsets, in the machine's byte order."""
+def unpack_at(data: bytes, at: Int64, dtype: str) -> NDArray[np.int64]:
+    """Reads the binary numbers at the offsets, and returns them in native byte order."""
     kind = np.dtype(dtype)
     every = np.ndarray((max(0, len(data) - kind.itemsize + 1),), kind, data, strides=(1,))
     return every[at].astype(kind.newbyteorder("="))
 
 
-def damaged(at: str, found: str, want: str) -> TracekitError:
-    """TK246: a history that is not made of lines does not keep to its format."""
+def malformed(at: str, found: str, want: str) -> TracekitError:
+    """Returns error TK246: a history that is not line-based is malformed."""
     return TracekitError(
         "TK246", "the history is malformed", at=at, found=found, want=want,
         help="copy the file again; docs/formats/transactions.md describes the format",

@@ -1,4 +1,4 @@
-"""Any number of server logs and write-ahead logs as one run, with one process for each member."""
+"""Combines any number of server logs and write-ahead logs into one run, with one process for each member."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ NEED_MESSAGES = ("raft.commit-quorum", "raft.snapshot-safety", "channel.*")
 NEED_LOGS = ("raft.election-safety", "raft.leader-*", "raft.vote-up-to-date", "raft.commit-current-term")
 NEED_WALS = ("raft.log-matching", "raft.state-machine-safety", "raft.commit-*", "raft.truncate-on-conflict",
              "raft.leader-append-only", "raft.leader-completeness")  # fmt: skip
-"""Checks that cannot be decided without AppendEntries, which etcd does not record, or without one kind of file."""
+"""The checks that cannot be decided without AppendEntries, which etcd does not record, or without one kind of file."""
 INTERLEAVED = "each member's log lines and write-ahead log are interleaved by term, vote and last entry"
 
 
 def as_fragment(path: Path, files: Sequence[File]) -> Trace:
-    """The trace of one argument. It keeps what was parsed, so that `join` can combine it with others."""
+    """Returns the trace of one file or folder. It keeps the parsed files, so that `join` can add others."""
     members = {member for file in files for member in (file.member, *file.names)}
     members |= {step.peer for file in files if isinstance(file, ServerLog) for step in file.steps if step.peer}
     fragment = Fragment(
@@ -85,7 +85,7 @@ def _servers(files: Sequence[File]) -> Trace:
 
 
 def _member(member: str, elections: Elections, wal: Wal) -> Trace:
-    """One member's events, in its program order."""
+    """Returns one member's events in program order."""
     name, steps, builder, sizes = elections.name(member), elections.steps.get(member, []), TraceBuilder(), []
     for step in steps:
         events = elections.events(member, step)
@@ -105,7 +105,7 @@ def _member(member: str, elections: Elections, wal: Wal) -> Trace:
 
 
 def _coverage(member: str, elections: Elections, wal: Wal, with_logs: bool) -> dict[str, bool]:
-    """Whether a member's files reach back to its first start, and whether they end together."""
+    """Returns whether a member's files reach back to its first start, and whether they end in the same term."""
     steps = elections.steps.get(member)
     if not steps:
         return {"start": not with_logs and not len(wal.gaps), "end": not with_logs}
@@ -114,14 +114,14 @@ def _coverage(member: str, elections: Elections, wal: Wal, with_logs: bool) -> d
 
 
 def _names(files: Sequence[File]) -> dict[str, str]:
-    """Names by id. A member that replaces another often takes over its name."""
+    """Returns the members' names by id. A replacement often reuses a name, so shared names get the id appended."""
     names = {member: name for file in files for member, name in file.names.items()}
     uses = Counter(names.values())
     return {member: name if uses[name] == 1 else f"{name}-{member}" for member, name in names.items()}
 
 
 def _with_names(history: Trace, names: Mapping[str, str]) -> Trace:
-    """Answers to clients have the member's id in decimal."""
+    """Names the members in a client's history, where responses carry the member's id in decimal."""
     column = history.get("etcd.member")
     if column is None:
         return history

@@ -1,4 +1,4 @@
-"""The steps in the server logs of a cluster as events: roles, and votes as messages between the members."""
+"""Turns the steps in a cluster's server logs into events: changes of role, and votes as messages between members."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from tracekit.trace.trace import SetAside
 
 Event = dict[str, Any]
 
-REQUEST, ANSWER = "raft.request_vote", "raft.request_vote_response"
+REQUEST, RESPONSE = "raft.request_vote", "raft.request_vote_response"
 ROLES = ("follower", "pre-candidate", "candidate", "leader")
 UNSAVED = "a term or vote that a restart undid; it may never have reached the disk or another member"
 
 
 class Message(NamedTuple):
-    """A candidate asks each member once in a term, so this identifies a message."""
+    """Identifies a message. That works because a candidate asks each member only once per term."""
 
     name: str
     term: int
@@ -33,7 +33,7 @@ class Elections:
 
     Attributes
     ----------
-    steps: of each member, by id.
+    steps: each member's steps, by id.
     set_aside: steps that may never have taken effect.
     """
 
@@ -51,7 +51,7 @@ class Elections:
         self.sources = {log.path: log.path.name if shared[log.path.name] == 1 else str(log.path) for log in logs}
 
     def name(self, member: str) -> str:
-        """A member's name, or else its id."""
+        """Returns a member's name, or its id if the name is unknown."""
         return self.names.get(member, member)
 
     def _ends(self) -> Iterator[tuple[str, Message]]:
@@ -59,12 +59,15 @@ class Elections:
 
     @property
     def incomplete(self) -> set[str]:
-        """Members that sent a message which their logs do not show."""
+        """The members that sent a message which their logs do not show."""
         return {message.sender for _, message in self.ends if ("send", message) not in self.ends}
 
     def _without_unsaved(self, member: str, received: set[Message]) -> list[Step]:
-        """Raft logs a term or a vote, then saves it, and only then tells others. A server that is killed in between
-        rightly forgets it. To forget it is a violation only if something shows that it had been saved."""
+        """Drops the terms and votes that a restart may legitimately have undone.
+
+        Raft logs a term or a vote, then saves it, and only then tells others. A server that is killed before saving
+        forgets it. Forgetting is a violation only if something shows that it had been saved.
+        """
         kept: list[Step] = []
         saved = 0
         for step, vote in zip(self.steps[member], _next_votes(self.steps[member]), strict=True):
@@ -83,7 +86,7 @@ class Elections:
         return kept
 
     def events(self, member: str, step: Step) -> list[Event]:
-        """One event; two for an answer to a vote request, which is received first."""
+        """Returns a step's event. A response to a vote request gives two, since the request is received first."""
         state = ("term", "commit", "last_term", "last_index")
         event: Event = {
             "process": self.name(member), "kind": "internal", "name": "raft.state", "time_ns": step.time_ns,
@@ -107,25 +110,25 @@ class Elections:
         fields: Event = {"kind": kind, "name": message.name, "peer": self.name(step.peer)}
         fields["message"] = f"{what}-{message.term}-{self.name(message.sender)}-{self.name(message.receiver)}"
         fields["raft.message_term"] = message.term
-        if message.name == ANSWER:
+        if message.name == RESPONSE:
             return fields | {"raft.message_reject": message.reject}
         term, index = (step.last_term, step.last_index) if kind == "send" else (step.peer_term, step.peer_index)
         return fields | {"raft.message_log_term": term, "raft.message_index": index}
 
 
 def _messages(member: str, step: Step) -> Iterator[tuple[str, Message]]:
-    """What a step sends and receives."""
+    """Yields the messages that a step sends and receives."""
     if step.what == "asks":
         yield "send", Message(REQUEST, step.term, member, step.peer)
     elif step.what in ("grants", "refuses"):
         yield "receive", Message(REQUEST, step.term, step.peer, member)
-        yield "send", Message(ANSWER, step.term, member, step.peer, step.what == "refuses")
+        yield "send", Message(RESPONSE, step.term, member, step.peer, step.what == "refuses")
     elif step.what in ("granted", "refused"):
-        yield "receive", Message(ANSWER, step.term, step.peer, member, step.what == "refused")
+        yield "receive", Message(RESPONSE, step.term, step.peer, member, step.what == "refused")
 
 
 def _next_votes(steps: Sequence[Step]) -> list[tuple[int, str]]:
-    """For each step, term and candidate of the first vote that is granted from there on."""
+    """Returns, for each step, the term and the candidate of the next vote that is granted."""
     votes = [(-1, "")]
     for step in reversed(steps):
         votes.append((step.term, step.peer) if step.what == "grants" else votes[-1])
@@ -133,7 +136,7 @@ def _next_votes(steps: Sequence[Step]) -> list[tuple[int, str]]:
 
 
 def _with_last_lines(log: ServerLog, wins: Sequence[tuple[int, int]]) -> Iterator[Step]:
-    """The steps, and a leader's last sign of life before it was replaced. wins: term and time, in order."""
+    """Yields the steps, and a leader's last line before it was replaced. `wins` has sorted (term, time) pairs."""
     successor = len(wins)
     for step, following in zip_longest(log.steps, log.steps[1:]):
         yield step

@@ -1,7 +1,7 @@
-"""One order for a member's server log and its write-ahead log, which has no times.
+"""Interleaves a member's server log with its write-ahead log, which has no times.
 
-Raft logs a step when it takes it and writes the result to disk afterwards. So a step comes before every record that
-shows its result or a later state. It is put as late as that allows: see docs/decisions/0032-etcd-files.md.
+Raft logs a step when it takes it, and writes the result to disk afterwards. So a step precedes every record that shows
+its result or a later state. Within that limit, it is placed as late as possible: see docs/decisions/0032-etcd-files.md.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from tracekit.kernels.etcd_wal import ENTRY, STATE
 
 
 def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
-    """Shape (steps,): how many records precede each step. O((records + steps) log records)."""
+    """Returns how many records precede each step. O((records + steps) log records)."""
     what = np.array([step.what for step in steps])
     term, commit, last_term, last_index = np.array([(s.term, s.commit, s.last_term, s.last_index) for s in steps]).T
     reached, committed = np.maximum.accumulate(wal.term), wal.highest(wal.index)
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))
     appended = np.maximum.accumulate(np.where(wal.type == ENTRY, wal.term, 0))
     earlier = np.append(-1, np.maximum.accumulate(term)[:-1])
-    # The first line of a rotated log may come long after its term began, and so may a restart.
+    # A restart, or the first line of a rotated log, may come long after its term began.
     enters = (term > earlier) & (earlier >= 0) & isin(what, ("follower", "candidate"))
     latest = np.full(len(steps), len(wal))
     for which, bound in (
@@ -39,16 +39,16 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     ends = last_index >= 0
     latest[ends] = _while_log_ends_with(wal, last_term[ends], last_index[ends], latest[ends])
     latest = np.minimum.accumulate(latest[::-1])[::-1]
-    # No record shows when a configuration was applied: it stays with the line before it.
+    # No record shows when a configuration was applied, so it stays with the preceding line.
     return np.maximum.accumulate(np.where(what == "configuration", 0, latest))
 
 
 def _while_log_ends_with(wal: Wal, terms: Int64, indexes: Int64, latest: Int64) -> Int64:
-    """Moves positions back over the entries that were written after the log ended as the steps say."""
+    """Moves each step back before the entries that extended the log beyond the last entry that the step reports."""
     installs = (wal.type != STATE) & (wal.index > wal.highest(wal.index))
     changes = np.flatnonzero((wal.type == ENTRY) | installs)
-    ends = wal.term[changes] + 1j * wal.index[changes]  # complex numbers are ordered like pairs
-    # A conflict may take a log back to an older term; the lowest end from each change on never falls.
+    ends = wal.term[changes] + 1j * wal.index[changes]  # complex numbers sort like pairs
+    # A conflict can take a log back to an older term. The suffix minimum is monotonic, so it can be searched.
     lowest = np.minimum.accumulate(ends[::-1])[::-1]
     later = np.searchsorted(lowest, terms + 1j * indexes, side="right")
     positions: Int64 = np.minimum(latest, np.append(changes, len(wal))[later])

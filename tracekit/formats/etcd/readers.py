@@ -22,8 +22,8 @@ def is_server_log(path: Path, head: bytes) -> bool:
 def segments_in(folder: Path) -> list[Path]:
     """The segments in a data folder, in its ``member`` folder, or in the folder that holds them."""
     for place in (folder / "member" / "wal", folder / "wal", folder):
-        if found := sorted([*place.glob("*.wal"), *place.glob("*.wal.gz")]):
-            return found
+        if segments := sorted([*place.glob("*.wal"), *place.glob("*.wal.gz")]):
+            return segments
     return []
 
 

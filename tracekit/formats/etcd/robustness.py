@@ -1,7 +1,7 @@
 """Reports of etcd's robustness tests: ``client-N/operations.json`` (Porcupine operations) and ``client-N/watch.json``.
 
-The layout is that of etcd-io/etcd, ``tests/robustness/report``. A request becomes one operation for each key that it
-reads or writes. That only drops constraints: if some key is not linearizable, neither is the whole store.
+The layout is that of ``tests/robustness/report`` in etcd-io/etcd. A request becomes one operation for each key that it
+reads or writes. That only drops constraints: if one key is not linearizable, neither is the whole store.
 """
 
 from __future__ import annotations
@@ -33,14 +33,15 @@ SIGNATURE = (
     rb'|"Request": ?\{\s*"Key":[^{}]{0,2000}\},\s*"Responses":'
 )
 HASHED_FROM = 20
-"""The recorder replaces values of so many bytes by their hash, except in the requests of transactions."""
+"""The recorder replaces values of at least this many bytes by their hash, except in the requests of transactions."""
 INFERRED = "requests are checked key by key: not that transactions and ranges are atomic, nor reads of old revisions"
 
 
 class Access(NamedTuple):
     """What a request does to one key.
 
-    value: None: the key is absent. expects: the revision of the key's last change, 0: it is absent; None: any.
+    value: None if the key is absent.
+    expects: the required revision of the key's last change. 0 requires the key to be absent, and None accepts any.
     """
 
     f: str
@@ -51,7 +52,7 @@ class Access(NamedTuple):
 
 
 class Request(NamedTuple):
-    """One Porcupine operation. end: None if it got no answer. origin: its client, file and line."""
+    """One Porcupine operation. `origin` has its client, file and line, and `end` is None if it got no response."""
 
     origin: Row
     start: int
@@ -62,7 +63,7 @@ class Request(NamedTuple):
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether an operation with a request of etcd's, or a watch, begins among the first bytes."""
+    """Whether an etcd operation or a watch starts within the first bytes."""
     return re.search(SIGNATURE, head[: 1 << 16]) is not None
 
 
@@ -72,11 +73,11 @@ def _files(folder: Path) -> list[Path]:
 
 
 def read(path: Path) -> list[Trace]:
-    """The run in a report's folder, or in one file that has the records of all its clients. O(n log n).
+    """Reads the run in a report's folder, or in one file with the records of all clients. O(n log n).
 
     Raises
     ------
-    TracekitError: TK201 without any record; TK236 for the operations of a single client of a report.
+    TracekitError: TK201 if there is no record, TK236 if the file holds only one client of a report.
     """
     rejects, builder = Rejects(path.name), TraceBuilder(run=Run(model="cas-register"))
     requests: list[Request] = []
@@ -112,7 +113,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """Each with its line. Records are one a line, or indented: either way they begin in the first column."""
+    """Yields each record with its line number. Whether on one line or indented, a record starts in the first column."""
     line = 1
     for text in re.split(rb"\n(?=[^\s}])", data):
         if text.strip():
@@ -138,28 +139,28 @@ def _watch(record: Any) -> Iterator[Row]:
 
 def _request(record: Any, origin: Row) -> Request:
     request, output, accesses = record["Input"], record["Output"], []
-    answered = not any(map(output.get, ("Error", "ClientError", "PartialResponse", "Persisted")))
+    responded = not any(map(output.get, ("Error", "ClientError", "PartialResponse", "Persisted")))
     if request["Type"] == "txn":
-        accesses = list(_transaction(request["Txn"], output["Txn"]) if answered else _possible(request["Txn"]))
+        accesses = list(_transaction(request["Txn"], output["Txn"]) if responded else _possible_writes(request["Txn"]))
     elif request["Type"] == "range":
-        if answered and not request["Range"].get("Revision"):
+        if responded and not request["Range"].get("Revision"):
             accesses = list(_reads(request["Range"], output["Range"]))
     elif request["Type"] not in ("leaseGrant", "leaseRevoke", "defragment", "compact"):
         raise ValueError(request["Type"])
     return Request(
         {"process": f"c{natural(record['ClientId'])}", **origin}, natural(record["Call"]),
-        natural(record["Return"]) if answered else None,
-        natural(output["Revision"]) if answered and accesses else None, accesses,
+        natural(record["Return"]) if responded else None,
+        natural(output["Revision"]) if responded and accesses else None, accesses,
         typed(request["LeaseRevoke"]["LeaseID"], int) if request["Type"] == "leaseRevoke" else 0,
     )  # fmt: skip
 
 
-def _transaction(txn: Any, answer: Any) -> Iterator[Access]:
-    """What the branch did that was taken."""
-    failed = answer.get("Failure")
+def _transaction(txn: Any, response: Any) -> Iterator[Access]:
+    """Yields the accesses of the branch that was taken."""
+    failed = response.get("Failure")
     expected = {} if failed else _conditions(txn)
     steps = txn.get("OperationsOnFailure" if failed else "OperationsOnSuccess") or ()
-    for step, result in zip(steps, answer.get("Results") or (), strict=True):
+    for step, result in zip(steps, response.get("Results") or (), strict=True):
         if step["Type"] == "range-operation":
             yield from _reads(step["Range"], result)
         elif step["Type"] == "delete-operation" and not result.get("Deleted"):
@@ -168,8 +169,8 @@ def _transaction(txn: Any, answer: Any) -> Iterator[Access]:
             yield _write(step, expected)
 
 
-def _possible(txn: Any) -> Iterator[Access]:
-    """What a transaction without an answer may have written."""
+def _possible_writes(txn: Any) -> Iterator[Access]:
+    """Yields the writes that a transaction without a response may have made."""
     for branch, expected in (("OperationsOnSuccess", _conditions(txn)), ("OperationsOnFailure", {})):
         yield from (_write(step, expected) for step in txn.get(branch) or () if step["Type"] != "range-operation")
 
@@ -180,7 +181,7 @@ def _conditions(txn: Any) -> dict[str, int]:
 
 
 def _write(step: Any, expected: dict[str, int]) -> Access:
-    """A condition is about the state before the transaction, so only the first write of its key gets it."""
+    """Returns a write. A condition refers to the state before the transaction, so only a key's first write gets it."""
     kind = {"put-operation": "Put", "delete-operation": "Delete"}[step["Type"]]
     key, value = typed(step[kind]["Key"], str), _value(step[kind]) if kind == "Put" else None
     return Access("write", key, value, expected.pop(key, None), typed(step[kind].get("LeaseID", 0), int))
@@ -204,7 +205,7 @@ def _value(pair: Any) -> str:
 
 
 def _history(requests: list[Request]) -> Iterator[Row]:
-    """Invocations and completions, request by request."""
+    """Yields the invocations and completions of each request."""
     requests = sorted(requests, key=lambda request: request.start)
     writes = [(request, access) for request in requests for access in request.accesses if access.f == "write"]
     values: dict[tuple[str, int | None], str | None]
@@ -218,10 +219,10 @@ def _history(requests: list[Request]) -> Iterator[Row]:
             row = {**request.origin, "op": op, "f": "cas" if cas else f, "key": key}
             text = orjson.dumps([values[key, expects], value] if cas else value).decode()
             yield {**row, "kind": "invoke", "time_ns": request.start, "value": None if f == "read" else text}
-            answer = {"kind": "ok", "time_ns": request.end, "history.revision": request.revision}
-            completions.append({**row, **answer, "value": text})
+            response = {"kind": "ok", "time_ns": request.end, "history.revision": request.revision}
+            completions.append({**row, **response, "value": text})
         yield from completions if request.end is not None else ()
-    # A revocation deletes a key only if it still has the lease's value, and the answer does not say whether it did.
+    # A revocation deletes a key only if it still has the lease's value, and the response does not say whether it did.
     revocations = {request.revokes: request for request in reversed(requests) if request.revokes}
     for number, (_, access) in enumerate(writes):
         if revocation := revocations.get(access.lease):

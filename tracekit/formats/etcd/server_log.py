@@ -1,4 +1,4 @@
-"""The lines of an etcd server's log that the Raft library wrote. One scan finds them; all others are never parsed."""
+"""The lines that the Raft library wrote to an etcd server's log. One scan finds them, and no other line is parsed."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ SENTENCES = {
     "configuration": r"switched to configuration voters=(?P<voters>(?:(?:&&)?\((?:\d{1,20}\b ?)*\)){1,2})(?: .*)?",
     "": r"\[[^]]*\] (?:\w+ MsgPreVote|ignored|rejected MsgApp) .*",
 }
-"""What follows the member's id, by what it means. ``<name>`` is a number, ``@`` the id of a peer."""
+"""The text after the member's id, by meaning. ``<name>`` stands for a number, and ``@`` for the id of a peer."""
 PATTERNS = {
     what: re.compile(re.sub(r"(?<!P)<(\w+)>", rf"(?P<\1>{NUMBER})", sentence).replace("@", f"(?P<peer>{ID})"))
     for what, sentence in SENTENCES.items()
@@ -49,14 +49,15 @@ LAUNCHED = re.compile(rb'"msg": ?"(?:Running: |server has been already initializ
 
 
 class Step(NamedTuple):
-    """What one line says; -1 or empty where it does not.
+    """What one line says. A field that the line lacks is -1 or empty.
 
     Attributes
     ----------
-    what: a key of `SENTENCES`; or "alive" for a line of which only the time matters.
-    offset: of the line in the file, in bytes.
-    last_term, last_index: how the member's log ends. peer_term, peer_index: how the candidate's does.
-    voters: decimal ids: ``(1 2 3)``, in joint consensus ``(1 2 4)&&(1 2 3)``.
+    what: a key of `SENTENCES`, or "alive" for a line that matters only for its time.
+    offset: the line's position in the file, in bytes.
+    last_term, last_index: the last entry of the member's log.
+    peer_term, peer_index: the last entry of the candidate's log.
+    voters: decimal ids, such as ``(1 2 3)``, or ``(1 2 4)&&(1 2 3)`` in joint consensus.
     """
 
     what: str
@@ -75,13 +76,13 @@ class Step(NamedTuple):
 
     @property
     def configuration(self) -> list[list[str]]:
-        """The hexadecimal ids of the voters, and of the outgoing voters."""
+        """The hexadecimal ids of the voters and of the outgoing voters."""
         return [[f"{int(n):x}" for n in group.strip("()").split()] for group in self.voters.partition("&&")[::2]]
 
 
 @immutable
 class ServerLog:
-    """What one member logged in one file. data: the file; empty if other members wrote to it too."""
+    """What one member logged in one file. `data` is the file's contents, or empty if other members wrote to it too."""
 
     path: Path
     member: str
@@ -92,21 +93,21 @@ class ServerLog:
     data: bytes
 
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
-        """The last line between two steps that is older than a time, unless a new process wrote it."""
+        """Returns the last line between two steps that is older than `time_ns` and was written before any relaunch."""
         data, end = self.data, before.offset if before else len(self.data)
         if launched := LAUNCHED.search(data, after.offset, end):
             end = data.rfind(b"\n", 0, launched.start()) + 1
         offsets = range(after.offset, end)
-        found = bisect_left(offsets, time_ns, key=lambda offset: _time(data, offset, end) or time_ns)
-        if not found:
+        older = bisect_left(offsets, time_ns, key=lambda offset: _time(data, offset, end) or time_ns)
+        if not older:
             return None
-        offset = offsets[found - 1]
+        offset = offsets[older - 1]
         line = after.line + data.count(b"\n", after.offset, offset)
         return Step("alive", self.path, line, offset, _time(data, offset, end)) if line > after.line else None
 
 
 def read_logs(path: Path) -> list[ServerLog]:
-    """The log of each member that wrote to a file. O(bytes).
+    """Returns the log of each member that wrote to a file. O(bytes).
 
     Raises
     ------
@@ -124,7 +125,7 @@ def read_logs(path: Path) -> list[ServerLog]:
             found=first_line(data),
             help="run etcd with --logger zap and --log-level info or debug, and keep the log from its start",
         )
-    cluster = found[1].decode() if (found := CLUSTER.search(data)) else ""
+    cluster = match[1].decode() if (match := CLUSTER.search(data)) else ""
     names = {member.decode(): name.decode() for name, member in PUBLISHED.findall(data)}
     own = data if len(members) == 1 else b""
     return [
@@ -135,24 +136,24 @@ def read_logs(path: Path) -> list[ServerLog]:
 
 def _steps(path: Path, data: bytes, rejects: Rejects) -> Iterator[tuple[str, Step]]:
     line, done, seen = 1, 0, set()
-    for found in ABOUT_RAFT.finditer(data):
-        start = max(data.rfind(b"\n", done, found.start()) + 1, done)
-        line, done = line + data.count(b"\n", done, start), found.end()
-        member, text = found[1].decode(), found[2].decode()
+    for hit in ABOUT_RAFT.finditer(data):
+        start = max(data.rfind(b"\n", done, hit.start()) + 1, done)
+        line, done = line + data.count(b"\n", done, start), hit.end()
+        member, text = hit[1].decode(), hit[2].decode()
         what, match = next(((w, m) for w, pattern in PATTERNS.items() if (m := pattern.fullmatch(text))), ("", None))
-        if not match or not found[3]:
+        if not match or not hit[3]:
             rejects.add(line, TORN if done == len(data) else "a line about Raft that cannot be understood", text)
             continue
         time_ns = _time(data, start, done) or _time(data, done, done + len(data[done : done + 200].partition(b"\n")[0]))
-        said = {k: v if k in ("peer", "voters") else int(v) for k, v in match.groupdict().items()}
-        repeated = time_ns and what != "configuration" and (time_ns, found[0]) in seen  # by whatever shipped the log
-        if what and not repeated and said.get("peer") != member:
-            seen.add((time_ns, found[0]))
-            yield member, Step(what, path, line, start, time_ns, **said)  # type: ignore[arg-type]
+        fields = {k: v if k in ("peer", "voters") else int(v) for k, v in match.groupdict().items()}
+        repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen  # by a log shipper
+        if what and not repeated and fields.get("peer") != member:
+            seen.add((time_ns, hit[0]))
+            yield member, Step(what, path, line, start, time_ns, **fields)  # type: ignore[arg-type]
 
 
 def _append(steps: list[Step], step: Step) -> None:
-    """A starting server logs its voters, then its role, and only then that it started: all that is one step."""
+    """Appends a step. A starting server logs its voters, its role and then its start, which together are one step."""
     if step.what == "start" and steps and steps[-1].what == "follower":
         steps.pop()
         if steps and steps[-1].what == "configuration":

@@ -1,4 +1,4 @@
-"""etcd's write-ahead log: the entries, terms, votes and commit indexes that a member put on its disk."""
+"""etcd's write-ahead log: the entries, terms, votes and commit indexes that a member wrote to disk."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ SECTOR = 512
 CASTAGNOLI = 0x82F63B78
 FRAME = re.compile(rb"\0\0\0[\0\x81-\x87]\x08[\x02\x03\x05]\x10")
 PUBLISHED = re.compile(rb'/0/members/([0-9a-f]{1,16})/attributes".{1,2}\{"name":"([\w.-]{1,64})"', re.DOTALL)
-"""The command by which a member tells the cluster its name."""
+"""Matches the command by which a member tells the cluster its name."""
 
 
 @immutable
 class Segment:
-    """One file. Ids are hexadecimal, as etcd prints them.
+    """One file of the log. Ids are hexadecimal, as etcd prints them.
 
     Attributes
     ----------
-    records: shape (n, 4), see ``kernels/etcd_wal.py``.
-    checksums: at its start and at its end; the next segment starts with the latter.
-    names: of members, by id.
+    records: shape (n, 4); see ``kernels/etcd_wal.py``.
+    checksums: the running checksum at its start and at its end. The next segment starts with the latter.
+    names: the members' names, by id.
     """
 
     path: Path
@@ -49,7 +49,7 @@ class Segment:
 
 
 def hexadecimal(number: int) -> str:
-    """An id as etcd prints it, from its 64 bits."""
+    """Formats a 64-bit id as etcd prints it."""
     return f"{int(number) % 2**64:x}"
 
 
@@ -58,12 +58,13 @@ def read_segment(path: Path) -> Segment:
 
     Raises
     ------
-    TracekitError: TK201 it is no segment; TK230 a record is damaged, and not by an interrupted write.
+    TracekitError: TK201 if the file is not a segment, TK230 if a record has damage that an interrupted write cannot
+        explain.
     """
     data = read_binary(path)
     if not re.match(SEGMENT_START, data):
         raise wrong_format(path, "etcd-wal", first_line(data), "a file from the folder member/wal of an etcd server")
-    used = _used(data)
+    used = _used_length(data)
     records = np.empty((len(data) // SMALLEST_FRAME, 4), np.int64)
     count, end, checksum = kernels("etcd_wal", work=used // 8).decode(data, _crc_table(), records)
     rest = []
@@ -84,8 +85,8 @@ def read_segment(path: Path) -> Segment:
     return Segment(path, member, cluster, records[:count], checksums, names, SetAsides.of(rest))
 
 
-def _used(data: bytes) -> int:
-    """The length without the zeros that etcd allocates in advance, up to 64 MB."""
+def _used_length(data: bytes) -> int:
+    """Returns the length without the zeros that etcd preallocates, which may be 64 MB."""
     end, zeros = len(data), bytes(1 << 16)
     while data.endswith(zeros, 0, end):
         end -= len(zeros)
@@ -101,7 +102,7 @@ def _crc_table() -> memoryview:
 
 
 def _why_unfinished(data: bytes, start: int, used: int) -> str:
-    """How an interrupted write explains a bad frame; empty if it does not. A sector is written whole or not at all."""
+    """Returns how an interrupted write explains a bad frame, or "" if it does not. Sectors are written atomically."""
     end = start + 8 + int.from_bytes(data[start : start + 7], "little")
     written = min(used + -used % SECTOR, len(data))
     if end > written:
@@ -113,12 +114,12 @@ def _why_unfinished(data: bytes, start: int, used: int) -> str:
 
 
 class Wal:
-    """The entries, states and snapshots of one member's segments, in the order of writing. Arrays have shape (n,).
+    """The entries, states and snapshots in one member's segments, in the order of writing. Arrays have shape (n,).
 
     Attributes
     ----------
     type, term, index, value: see ``kernels/etcd_wal.py``.
-    segment, number: in which segment each record is, and where, from 1.
+    segment, number: each record's segment, and its position there, counted from 1.
     gaps: the first record after each missing segment.
     """
 
@@ -127,7 +128,7 @@ class Wal:
         sizes = np.array([len(segment.records) for segment in segments], np.int64)
         starts = np.cumsum(sizes) - sizes
         records = np.concatenate([np.empty((0, 4), np.int64), *(segment.records for segment in segments)])
-        kept = _effective(records)
+        kept = _effective_records(records)
         self.type, self.term, self.index, self.value = (column[kept] for column in records.T)
         self.segment = np.repeat(np.arange(len(sizes), dtype=np.int32), sizes)[kept]
         self.number = kept - starts[self.segment] + 1
@@ -139,11 +140,11 @@ class Wal:
         return len(self.type)
 
     def highest(self, values: Int64) -> Int64:
-        """The highest of some values in the states so far."""
+        """Returns the running maximum of `values` over the state records."""
         return np.maximum.accumulate(np.where(self.type == STATE, values, 0))
 
     def columns(self, name: str, names: Mapping[str, str]) -> dict[str, AnyColumn]:
-        """An event for each record. name: the member's; names: everybody's, by id."""
+        """Returns an event for each record. `name` is this member's name, and `names` has all names by id."""
         entry, state, snapshot = (self.type == kind for kind in (ENTRY, STATE, SNAPSHOT))
         candidates, vote = np.unique(self.value[state]), np.full(len(self), -1)
         vote[state] = np.searchsorted(candidates, self.value[state])
@@ -159,7 +160,8 @@ class Wal:
             "raft.term": Column(self.term, state),
             "raft.vote": coded(voted_for, vote),
             "raft.commit": Column(self.index, state),
-            # A leader writes only entries of its own term, and a new term is written after the entries that it brought.
+            # A leader writes only entries of its own term, and a new term is written after the entries that came with
+            # it.
             "raft.role": coded(["follower"], np.where(entry & (self.term < self.highest(self.term)), 0, -1)),
             "raft.log_from": Column(self.index, entry),
             "raft.log_known_from": self._known_from(),
@@ -178,8 +180,8 @@ class Wal:
         return Column(known, known > 0)
 
 
-def _effective(records: Int64) -> Int64:
-    """The records that say something. Like etcd, this ignores a snapshot that a crash kept from being committed."""
+def _effective_records(records: Int64) -> Int64:
+    """Returns the records that took effect. Like etcd, this ignores a snapshot that was never committed."""
     kind, index, again = records[:, TYPE], records[:, INDEX], np.zeros(len(records), np.bool_)
     kernels("etcd_wal", work=len(records)).repeated(records, again)
     kept = ((kind == ENTRY) & ~again) | (kind == STATE)
@@ -191,7 +193,7 @@ def _effective(records: Int64) -> Int64:
 
 
 def _digests(checksums: Int64) -> Column:
-    """As texts of eight hexadecimal digits."""
+    """Formats checksums as eight hexadecimal digits."""
     distinct, codes = factorize(checksums)
     digits = distinct.astype(">u4").tobytes().hex().encode()
     offsets = np.arange(0, len(digits) + 1, 8, dtype=np.int32)

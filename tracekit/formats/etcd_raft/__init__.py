@@ -1,1 +1,1 @@
-"""State traces of etcd's Raft library. `trace` is the format; the others rebuild what its events leave unsaid."""
+"""State traces of etcd's Raft library. `trace` is the reader, and the other modules rebuild what events leave out."""

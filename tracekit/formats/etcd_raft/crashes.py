@@ -1,7 +1,7 @@
-"""What a crash undid.
+"""Finds the steps that a crash undid.
 
 The library traces a step when it takes it in memory, and a message when it queues it. The application saves and sends
-both after the next `Ready`. A server that crashes before that rightly forgets a term, a vote or entries.
+them after the next `Ready`. A server that crashes before then legitimately forgets a term, a vote or entries.
 """
 
 from __future__ import annotations
@@ -13,29 +13,32 @@ from tracekit.formats.etcd_raft.events import Event, Message
 
 
 def undone_lines(events: Sequence[Event]) -> set[int]:
-    """The lines between the state that a server restarts with and its crash, unless anybody heard of them. O(n)."""
+    """Returns the lines between a server's restart state and its crash, unless a peer heard of them. O(n)."""
     received = {event.message for event in events if not event.sends}
     delivered = Counter(
         event.message for event in events if event.message and event.sends and event.message in received
     )
-    lives, ended, undone = defaultdict[str, list[Event]](list), dict[str, list[Event]](), set[int]()
+    incarnations, ended, undone = defaultdict[str, list[Event]](list), dict[str, list[Event]](), set[int]()
     for event in events:
         if event.name == "InitState":
-            ended[event.process] = lives.pop(event.process, [])
+            ended[event.process] = incarnations.pop(event.process, [])
         elif event.name == "BecomeFollower" and event.process in ended:
-            undone.update(lost.line for lost in _unsaved(ended.pop(event.process), event, delivered))
+            undone.update(lost.line for lost in _unsaved_events(ended.pop(event.process), event, delivered))
         if event.process not in ended:
-            lives[event.process].append(event)
+            incarnations[event.process].append(event)
     return undone
 
 
-def _unsaved(life: Sequence[Event], loaded: Event, delivered: Counter[Message]) -> Sequence[Event]:
-    """The end of a life after it last handed over the loaded state. delivered: how often such a message was sent."""
+def _unsaved_events(incarnation: Sequence[Event], loaded: Event, delivered: Counter[Message]) -> Sequence[Event]:
+    """Returns an incarnation's events after it last handed over the state that the next one loaded.
+
+    delivered: for each message that was received, how often an identical one was sent.
+    """
     sent = Counter[Message]()
-    for at, event in reversed(list(enumerate(life))):
+    for at, event in reversed(list(enumerate(incarnation))):
         same = (event.term, event.vote, event.length) == (loaded.term, loaded.vote, loaded.length)
         if same and (event.name == "Ready" or at == 0):
-            return life[at + 1 :]
+            return incarnation[at + 1 :]
         if event.message and event.sends:
             sent[event.message] += 1
             if sent[event.message] == delivered[event.message]:  # no other send explains its receipt

@@ -1,4 +1,4 @@
-"""The events of the etcd Raft library's state trace, as its reader takes them from a line."""
+"""The events in a state trace of etcd's Raft library."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Message(NamedTuple):
-    """A message's content: all that the recorder says of it, so equal ones cannot be told apart."""
+    """Everything that is recorded about a message. Messages with equal content cannot be told apart."""
 
     type: str
     term: int
@@ -22,12 +22,12 @@ class Message(NamedTuple):
 
     @property
     def last_index(self) -> int:
-        """Of the entries in a MsgApp or a MsgSnap."""
+        """The index of the last entry in a MsgApp or a MsgSnap."""
         return self.log_index + self.entries
 
 
 class Event(NamedTuple):
-    """One trace line that is as it should be."""
+    """One valid trace line."""
 
     line: int
     name: str
@@ -44,10 +44,10 @@ class Event(NamedTuple):
 
     @property
     def shows_voters(self) -> bool:
-        """Whether `voters` are in use after the event: `ApplyConfChange` still shows the old ones."""
+        """Whether `voters` is in force after the event. `ApplyConfChange` still shows the old voters."""
         return any(self.voters) and self.name != "ApplyConfChange"
 
     @property
     def sends(self) -> bool:
-        """Whether the event sends its message; else it receives it."""
+        """Whether the event sends its message, as opposed to receiving it."""
         return self.name.startswith("Send")

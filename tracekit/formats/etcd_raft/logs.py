@@ -1,18 +1,18 @@
-"""Terms of log entries, rebuilt from an etcd Raft trace: it records lengths of logs and the shape of messages only.
+"""Rebuilds the terms of log entries from an etcd Raft trace, which records only log lengths and message headers.
 
-What is taken for certain, and why:
+The replay relies on these facts:
 
 - While a process leads a term, its log grows only by entries of that term (Raft, Figure 2).
-- A MsgApp carries the entries that the leader's log had at [index + 1, index + entries] when it was sent. Two
-  messages of equal content carry the same: within a term a leader's log only grows.
-- A follower that answers a MsgApp, without rejecting it, with the index of its last entry has these entries in its
-  log; what stood behind them stays only if the log is longer than that (then nothing conflicted). Where the MsgApp
-  begins before the follower's commit index, etcd drops it and answers with that index: it changes nothing.
-- A MsgSnap is recorded like a MsgApp with all entries from the first on. A follower that takes it commits them.
-- Terms of entries never decrease along a log, and none exceeds its process's term.
+- A MsgApp carries the entries that the leader's log had at [index + 1, index + entries] when it was sent. Equal
+  messages carry equal entries, because a leader's log only grows within a term.
+- A follower that accepts a MsgApp and responds with the index of its last entry has stored its entries. Later entries
+  survive only if the log is longer than that, which means that nothing conflicted. If a MsgApp starts before the
+  follower's commit index, etcd drops it and responds with that index, and nothing changes.
+- A MsgSnap is recorded like a MsgApp with all entries from the first. A follower that accepts it commits them.
+- Terms never decrease along a log, and none exceeds the term of its process.
 
-Whatever else makes a log longer leaves entries of unknown term, unless the last rule decides. A log that contradicts
-what its process says of it in a message is unknown up to its end.
+If a log grows in any other way, the new entries have unknown terms, unless the last fact determines them. If a log
+contradicts a message from its own process, all of it becomes unknown.
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from typing import Any
 from tracekit.formats.etcd_raft.events import Event, Message
 
 Terms = list[int | None]
-"""The term of each entry, None where it is not known."""
-MOST_ENTRIES = 1024
-"""A log that changes by more entries at once is unknown: that bounds time and memory for each line."""
+"""The term of each entry, or None if it is unknown."""
+MAX_ENTRIES = 1024
+"""A log that changes by more entries at once becomes unknown. This bounds the time and memory for one line."""
 
 
 class Log:
@@ -39,12 +39,12 @@ class Log:
         return self.base + len(self.terms)
 
     def between(self, after: int, last: int) -> Terms:
-        """The terms after one index up to another, or up to the log's end."""
+        """Returns the terms of the entries in (after, last], as far as the log reaches."""
         unknown: Terms = [None] * (min(self.base, last) - after)
         return unknown + self.terms[max(after - self.base, 0) : max(last - self.base, 0)]
 
     def write(self, after: int, terms: Terms) -> dict[str, Any]:
-        """Replaces all that follows an index; the fields that say what changed."""
+        """Replaces everything after an index, and returns the fields that describe the change."""
         old, length = self.between(after, after + len(terms)), len(self)
         same = next((i for i, term in enumerate(old) if term != terms[i]), len(old))
         self.base = min(self.base, after)
@@ -55,11 +55,12 @@ class Log:
 
 
 class Replay:
-    """The logs of all processes, row by row.
+    """Replays the logs of all processes, event by event.
 
     Attributes
     ----------
-    contents: the last entries of each message. pending: where each process received the message that it works on.
+    contents: the last entries of each message.
+    pending: the event at which each process received the message that it is handling.
     """
 
     def __init__(self) -> None:
@@ -68,11 +69,11 @@ class Replay:
         self.pending: dict[str, Event] = {}
 
     def change(self, event: Event, loaded: bool) -> dict[str, Any]:
-        """The fields that say how the event's process's log differs from the one at its row before.
+        """Returns the fields that say how the process's log changed since its previous event.
 
-        loaded: whether the process's term at the event is its real one.
+        loaded: whether the event shows the process's real term, which is not so before storage is loaded.
         """
-        # What a leader has at its election, or where its recording begins, may be of any term.
+        # The entries that a leader has when it is elected, or when its recording starts, may have any term.
         appends = event.role == "StateLeader" and event.name != "BecomeLeader" and event.process in self.logs
         log, receipt = self.logs[event.process], self.pending.get(event.process)
         if receipt and receipt.message and _accepts(event, receipt.message, receipt.commit):
@@ -80,23 +81,23 @@ class Replay:
             fields = self._store(log, receipt.message, max(receipt.message.log_index, receipt.commit), event.length)
         else:
             fields = _resize(log, event, event.term if loaded else None, appends)
-        if fields is None or _contradicted(event, log):
+        if fields is None or _contradicts(event, log):
             self.logs[event.process], start = Log(event.length), event.length + 1
             fields = {"raft.log_known_from": start, "raft.log_from": start, "raft.entry_terms": []}
         self._note_message(event)
         return fields
 
     def _store(self, log: Log, request: Message, after: int, length: int) -> dict[str, Any] | None:
-        """Writes a request's entries after an index; None if that cannot give a log of this length."""
+        """Writes a request's entries after an index. Returns None if that cannot give a log of this length."""
         end = request.last_index
-        if after > len(log) or length not in (end, max(end, len(log))) or end - after > MOST_ENTRIES:
+        if after > len(log) or length not in (end, max(end, len(log))) or end - after > MAX_ENTRIES:
             return None
         sent = self.contents.get(request, [None] * (end - after))
         terms = sent[len(sent) - (end - after) :]
-        if length > end:  # nothing conflicted, so what is known of either side is known
+        if length > end:  # nothing conflicted, so both sources agree and fill each other's gaps
             held = log.between(after, end)
             terms = [old if new is None else new for old, new in zip(held, terms, strict=True)]
-            if terms == held or length - end > MOST_ENTRIES:
+            if terms == held or length - end > MAX_ENTRIES:
                 return {}
         return log.write(after, terms + log.between(end, length))
 
@@ -109,30 +110,32 @@ class Replay:
         if not event.sends:
             self.pending[event.process] = event
         elif (end := message.last_index) <= len(log):
-            self.contents.setdefault(message, log.between(max(message.log_index, end - MOST_ENTRIES), end))
+            self.contents.setdefault(message, log.between(max(message.log_index, end - MAX_ENTRIES), end))
 
 
 def _accepts(event: Event, request: Message, commit: int) -> bool:
-    """Whether the event shows that its process has taken a request, which it got with this commit index."""
+    """Whether the event shows that its process accepted a request. `commit` is its commit index on receipt."""
     if request.type == "MsgSnap":
         return commit < request.last_index == event.commit
-    answer = event.message
-    if answer is None or not event.sends or answer.type != "MsgAppResp" or answer.reject:
+    response = event.message
+    if response is None or not event.sends or response.type != "MsgAppResp" or response.reject:
         return False
-    return answer.receiver == request.sender and answer.log_index == request.last_index and request.log_index >= commit
+    return (
+        response.receiver == request.sender and response.log_index == request.last_index and request.log_index >= commit
+    )
 
 
 def _resize(log: Log, event: Event, term: int | None, appends: bool) -> dict[str, Any] | None:
     added = event.length - len(log)
     if added <= 0:
         return log.write(event.length, []) if added else {}
-    if added > MOST_ENTRIES:
+    if added > MAX_ENTRIES:
         return None
     return log.write(len(log), [term if appends or term == 1 or log.terms[-1:] == [term] else None] * added)
 
 
-def _contradicted(event: Event, log: Log) -> bool:
-    """Whether a message sent names another term for an entry of the sender's log than the replay did."""
+def _contradicts(event: Event, log: Log) -> bool:
+    """Whether a sent message gives an entry of the sender's log a different term than the replay did."""
     message = event.message
     if message is None or not event.sends or message.type not in ("MsgApp", "MsgVote") or message.log_index == 0:
         return False

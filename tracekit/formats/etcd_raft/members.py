@@ -1,9 +1,10 @@
-"""Which log entries of an etcd Raft trace are configurations.
+"""Works out which log entries of an etcd Raft trace are configurations.
 
-`ChangeConf` lists what the leader's next entry adds and removes; several changes at once enter joint consensus. The
-entry that leaves it is the only one that a leader appends without an event. Index and term identify an entry.
+`ChangeConf` lists the servers that the leader's next entry adds and removes. Several changes at once enter joint
+consensus. The entry that leaves it is the only one that a leader appends without an event. Index and term identify an
+entry.
 
-The trace does not show that the application refused a change, or asked for joint consensus for a single one. So the
+The trace does not show that the application refused a change, or asked for joint consensus for a single change. So the
 result is compared with the voters that leaders use, and is discarded if it does not explain them.
 """
 
@@ -16,11 +17,11 @@ from tracekit.formats.etcd_raft.events import Event
 from tracekit.formats.etcd_raft.logs import Terms
 
 LAG = 64
-"""A leader's voters are looked for among so many of its latest configurations; a correct one lags by one."""
+"""A leader's voters are looked for in this many of its latest configurations. A correct leader lags by one."""
 
 
 class Configuration(NamedTuple):
-    """Voters and, in joint consensus, the outgoing ones."""
+    """The voters and, in joint consensus, the outgoing voters."""
 
     voters: frozenset[str]
     outgoing: frozenset[str] = frozenset()
@@ -28,8 +29,8 @@ class Configuration(NamedTuple):
     def __str__(self) -> str:
         return " / ".join(" ".join(sorted(group)) for group in self if group)
 
-    def changed(self, changes: tuple[tuple[str, str], ...]) -> Configuration:
-        """After some (action, server) pairs. A learner does not vote."""
+    def apply(self, changes: tuple[tuple[str, str], ...]) -> Configuration:
+        """Applies (action, server) pairs. A learner does not vote."""
         voters = self.voters
         for action, server in changes:
             voters = voters | {server} if action == "AddNewServer" else voters - {server}
@@ -37,12 +38,13 @@ class Configuration(NamedTuple):
 
 
 class Configurations:
-    """Follows the events in order.
+    """Tracks configurations through the events, in order.
 
     Attributes
     ----------
-    entries: by index and term. held: those in each process's log, with their indexes; at 0 the one that it began with.
-    unexplained: the first line at which a leader's voters do not follow from its log; 0: none.
+    entries: the configuration entries, by index and term.
+    held: the configurations in each process's log, with their indexes. Index 0 has the initial one.
+    unexplained: the first line at which a leader's voters do not follow from its log, or 0.
     """
 
     def __init__(self) -> None:
@@ -52,11 +54,11 @@ class Configurations:
         self.unexplained = 0
 
     def follow(self, event: Event, start: int | None, terms: Terms) -> list[str] | None:
-        """``raft.entry_configurations`` of the next event, which wrote some terms from an index on."""
+        """Returns ``raft.entry_configurations`` for the next event, which wrote `terms` from index `start`."""
         held, before = self.held[event.process], self.previous.get(event.process, event)
         self.previous[event.process] = event
         if event.shows_voters and not held[0][1].voters:
-            held[0] = 0, _used(event)
+            held[0] = 0, _voters_in_use(event)
         if event.role == "StateLeader" and not self.unexplained and not self._explain(event, before):
             self.unexplained = event.line
         if start is None:
@@ -68,20 +70,20 @@ class Configurations:
         return [str(entry or "") for entry in written] if any(written) else None
 
     def _explain(self, event: Event, before: Event) -> bool:
-        """Notes the configuration that a leader has just appended, if any; whether its log explains its voters."""
+        """Records any configuration that a leader just appended. Returns whether its log explains its voters."""
         held = self.held[event.process]
         index, latest = held[-1]
         if before.name == "ChangeConf" and event.name == "Replicate":
-            return False  # a batch: the change may be any of its entries
+            return False  # the change may be any entry of this batch
         announced = before.name in ("Replicate", "BecomeLeader") or event.name == "BecomeLeader"
         if event.length > before.length and not announced and (before.name == "ChangeConf" or latest.outgoing):
-            self.entries[event.length, event.term] = latest.changed(before.changes)
-            refused = _used(event) != latest and index <= before.commit
+            self.entries[event.length, event.term] = latest.apply(before.changes)
+            refused = _voters_in_use(event) != latest and index <= before.commit
             return event.length == before.length + 1 and bool(before.changes or latest.outgoing) and not refused
         if event.name == "BecomeLeader" or event.voters != before.voters:
-            return _used(event) in (entry for _, entry in held[-LAG:])
+            return _voters_in_use(event) in (entry for _, entry in held[-LAG:])
         return True
 
 
-def _used(event: Event) -> Configuration:
+def _voters_in_use(event: Event) -> Configuration:
     return Configuration(*map(frozenset, event.voters))

@@ -1,12 +1,12 @@
-"""The state trace of the etcd Raft library (build tag ``with_tla``): a JSON object a line, ``"tag":"trace"``.
+"""The state trace of etcd's Raft library (build tag ``with_tla``): JSON Lines with ``"tag":"trace"``.
 
-Facts about the recorder, from its source (etcd-io/raft, ``state_trace.go`` and ``raft.go``):
+The reader relies on these facts from the library's source (etcd-io/raft, ``state_trace.go`` and ``raft.go``):
 
-- A row shows the process's state at the moment of logging. Receives are logged before they are handled, `Replicate`
-  before the leader appends: the log's new length shows at the process's next row.
-- `InitState` is logged before term, vote and commit index are loaded from storage; `BecomeFollower` comes right after.
-- A snapshot is logged as an AppendEntries with all entries up to its index, and is answered like one.
-- Messages have no ids, and of a log only its length is recorded; see `logs` for how terms are rebuilt.
+- A line shows the process's state when it was logged. Receives are logged before they are handled, and `Replicate`
+  before the leader appends, so the log's new length appears in the process's next line.
+- `InitState` is logged before term, vote and commit index are loaded from storage. `BecomeFollower` comes right after.
+- A snapshot is logged, and acknowledged, like an AppendEntries with all entries up to its index.
+- Messages have no ids, and only a log's length is recorded. `logs` rebuilds the terms.
 """
 
 from __future__ import annotations
@@ -76,19 +76,17 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one execution in the file. O(n).
-
-    Log lines that are no trace events, and events with fields of wrong types, are set aside.
+    """Reads the file's execution, and skips other output and events with fields of the wrong type. O(n).
 
     Raises
     ------
-    TracekitError: TK201 where no line is a trace event.
+    TracekitError: TK201 if no line is a trace event.
     """
     data, rejects, logs = read_bytes(path), Rejects(path.name), defaultdict[str, list[Event]](list)
     with collector_paused():
         for event in _events(data, rejects):
             logs[event.process].append(event)
-        # The replay needs a send before its receipt, also where the files of several servers were concatenated.
+        # The replay needs each send before its receipt, even if the files of several servers were concatenated.
         events = list(heapq.merge(*logs.values(), key=lambda event: (event.time_ns or 0, event.line)))
         late = {name: {"start": False, "end": True} for name, log in logs.items() if log[0].name != "InitState"}
         builder = TraceBuilder(run=Run(system="etcd raft library", coverage=late, undecidable=NEED_CONTENTS))
@@ -110,7 +108,7 @@ def read(path: Path) -> list[Trace]:
 
 
 class _Rows:
-    """Turns events into rows of the trace. whole: whether every send is among them."""
+    """Turns events into rows of the trace. `whole` says whether every send is recorded."""
 
     def __init__(self, source: str, whole: bool) -> None:
         self.source, self.whole = source, whole
@@ -123,7 +121,7 @@ class _Rows:
         self.started: set[str] = set()
 
     def row(self, event: Event) -> dict[str, Any]:
-        """The row of the next event."""
+        """Returns the row for the next event."""
         process, message = event.process, event.message
         row: dict[str, Any] = {
             "process": process, "kind": "internal", "time_ns": event.time_ns, "source": self.source, "line": event.line,
@@ -152,7 +150,7 @@ class _Rows:
 
     def _message(self, event: Event, message: Message) -> Mapping[str, Any]:
         self.seen[event.sends, message] += 1
-        # More receipts than sends: a duplicate, or a send that is not recorded. Neither follows a later send.
+        # A surplus receipt is a duplicate, or its send is not recorded. Either way it must not match a later send.
         if (sent := self.seen[True, message]) or not self.whole:
             self.seen[False, message] = min(self.seen[False, message], sent)
         times = self.seen[event.sends, message]
@@ -182,7 +180,7 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
 
 
 def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | str:
-    """The event of a line, or what is wrong with the line."""
+    """Returns a line's event, or the reason to skip the line."""
     try:
         raw = orjson.loads(line)
     except orjson.JSONDecodeError:
@@ -194,15 +192,15 @@ def _event(line: bytes, number: int, *, unterminated: bool = False) -> Event | s
     if not isinstance(event := raw.get("event"), dict):
         return "a trace line without an event"
     try:
-        return _checked(event, raw.get("ts"), number)
+        return _parse_event(event, raw.get("ts"), number)
     except (KeyError, TypeError, ValueError) as error:
         return f"a trace event without a usable {error.args[0] if error.args else 'field'}"
 
 
-def _checked(event: dict[str, Any], ts: object, number: int) -> Event:
+def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     name, message = _text(event, "name"), None
     if name.startswith(("Send", "Receive")):
-        message = _checked_message(event)
+        message = _parse_message(event)
         if (message.sender if name.startswith("Send") else message.receiver) != event["nid"]:
             raise ValueError("msg: it is another process's")
     elif name not in NAMES:
@@ -229,7 +227,7 @@ def _changes(event: dict[str, Any]) -> tuple[tuple[str, str], ...]:
         return ()
 
 
-def _checked_message(event: dict[str, Any]) -> Message:
+def _parse_message(event: dict[str, Any]) -> Message:
     raw = event["msg"]
     if not isinstance(raw, dict) or raw.get("type") not in MESSAGES or not isinstance(raw.get("reject"), bool):
         raise TypeError("msg")

@@ -1,6 +1,7 @@
-"""Jepsen's histories as maps, EDN or JSON: ``history.edn``, Knossos' and Elle's files.
+"""Jepsen's histories as maps in EDN or JSON: ``history.edn``, and the files of Knossos and Elle.
 
-Maps stand one a line, or in a list. `index` is what was recorded where every operation has it, else the file's order.
+The maps come one per line or in a list. `index` is the recorded one if every operation has it, and file order
+otherwise.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from tracekit.base.arrays import Bool
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import NULL, JsonColumn
 from tracekit.formats.jepsen.scan import REASONS, Maps, is_json, scan
-from tracekit.formats.jepsen.values import independent, paired, transactions, without
+from tracekit.formats.jepsen.values import independent, pair_values, transactions, without
 from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -30,12 +31,12 @@ _PROCESS = re.compile(rb':process\s+[:"\d-]|"process"\s*:\s*["\d-]')
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the text begins with a map, and maps have a type and a process."""
+    """Whether the text starts with a map, and its maps have a type and a process."""
     return all((_BEFORE.match(head), _TYPE.search(head), _PROCESS.search(head)))
 
 
 class _Rows:
-    """Which maps are operations; the others are set aside."""
+    """Tracks which maps are usable operations, and records the others as skipped."""
 
     def __init__(self, maps: Maps, rejects: Rejects) -> None:
         self.maps = maps
@@ -43,12 +44,12 @@ class _Rows:
         self.lines = maps.lines()
         self.usable = np.ones(len(self.lines), np.bool_)
 
-    def set_aside(self, rows: Bool | list[int], reason: str) -> None:
+    def skip(self, rows: Bool | list[int], reason: str) -> None:
         chosen = np.zeros(len(self.usable), np.bool_)
         chosen[rows] = True
-        found = np.flatnonzero(chosen & self.usable)
-        self.usable[found] = False
-        self.rejects.add_many(self.lines[found].tolist(), reason, lambda k: self.maps.text(int(found[k])))
+        skipped = np.flatnonzero(chosen & self.usable)
+        self.usable[skipped] = False
+        self.rejects.add_many(self.lines[skipped].tolist(), reason, lambda k: self.maps.text(int(skipped[k])))
 
     def absent(self, column: str) -> Bool:
         values = self.maps.columns.get(column)
@@ -56,25 +57,25 @@ class _Rows:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one history of the file. O(bytes); a million operations take seconds.
+    """Reads the file's history. O(bytes); a million operations take seconds.
 
-    Operations of a process that is no number and never invokes anything are fault events at the pseudo-process
-    `nemesis`, their `f` being the `name`. Keys of the map that the schema does not know are kept as columns.
+    If a process is not a number and never invokes anything, its operations become fault events of the pseudo-process
+    `nemesis`, with their `f` as `name`. Keys that the schema does not know are kept as columns.
 
     Raises
     ------
-    TracekitError: TK201 where no map is an operation.
+    TracekitError: TK201 if no map is an operation.
     """
     data = read_bytes(path)
     maps = scan(data, is_json(data), keep=("value",))
     rejects = Rejects(path.name)
     rows = _Rows(maps, rejects)
     for status, reason in REASONS.items():
-        rows.set_aside(maps.status == status, reason)
-    rows.set_aside(rows.absent("process"), "the operation names no process")
+        rows.skip(maps.status == status, reason)
+    rows.skip(rows.absent("process"), "the operation names no process")
     kind = maps.names("type")
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
-    rows.set_aside(~known[kind.values], "the operation's type is none of invoke, ok, fail, info")
+    rows.skip(~known[kind.values], "the operation's type is none of invoke, ok, fail, info")
     if not rows.usable.any():
         raise wrong_format(path, NAME, first_line(data), f"operations such as  {EXAMPLE}")
     columns, inferred = _columns(path, maps, rows, kind)
@@ -82,15 +83,15 @@ def read(path: Path) -> list[Trace]:
         rejects.add(data.count(b"\n") + 1, "the list of operations is not closed: its end may be missing")
     kept = np.flatnonzero(rows.usable)
     columns["index"], order = _index(columns.pop("index", None), rows.usable)
-    told = {"value"} & maps.kept.keys()  # nil is an answer as well
+    always_kept = {"value"} & maps.kept.keys()  # nil is a result too
     columns = {
-        name: column.take(kept) for name, column in columns.items() if name in told or column.present[kept].any()
+        name: column.take(kept) for name, column in columns.items() if name in always_kept or column.present[kept].any()
     }
     return [assemble(columns, at=str(path), path=str(path), set_aside=rejects.result(), inferred=(*inferred, *order))]
 
 
 def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
-    """Every column over all maps, usable or not; maps whose values cannot be read are set aside."""
+    """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
     process, f = maps.names("process"), maps.names("f")
     invoke = (kind.values == kind.code("invoke")) & rows.usable
     fault, inferred = _faults(maps, process, invoke, rows.usable)
@@ -109,20 +110,20 @@ def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[st
     elif "key" in maps.columns:
         columns["key"] = maps.columns["key"].key()
     values, others = (JsonColumn.of(maps.source, without(s, have), bad.setdefault).column() for s in (client, new))
-    columns["value"] = paired(values, others, new[:, 0] >= 0)
+    columns["value"] = pair_values(values, others, new[:, 0] >= 0)
     if fault.any():
         columns["nemesis.value"] = JsonColumn.of(maps.source, without(spans, ~fault), bad.setdefault).column()
         columns["name"] = _only(f, fault)
         columns["f"] = _only(columns["f"], ~fault)
-    columns["process"] = _replaced(process, fault, NEMESIS)
-    columns["kind"] = _replaced(kind, fault, "fault")
+    columns["process"] = _replace_rows(process, fault, NEMESIS)
+    columns["kind"] = _replace_rows(kind, fault, "fault")
     columns["source"], columns["line"] = constant(path.name, len(process)), Column(rows.lines)
-    rows.set_aside(list(bad), f"a value that is not {'JSON' if maps.source.json else 'EDN'}")
+    rows.skip(list(bad), f"a value that is not {'JSON' if maps.source.json else 'EDN'}")
     return {**_others(maps), **columns}, inferred
 
 
 def _faults(maps: Maps, process: Column, invoke: Bool, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
-    """Rows of processes that are no clients. Jepsen's clients are numbered; others' histories may name theirs."""
+    """Returns the rows of processes that are not clients. Jepsen numbers its clients, but other tools may name them."""
     named = np.array([re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False])
     invokes = np.zeros(len(named), np.bool_)
     invokes[process.values[invoke]] = True
@@ -131,7 +132,7 @@ def _faults(maps: Maps, process: Column, invoke: Bool, usable: Bool) -> tuple[Bo
 
 
 def _others(maps: Maps) -> dict[str, AnyColumn]:
-    """The index, the time and every key that the schema has no place for."""
+    """Returns the index, the time, and every key that the schema has no column for."""
     columns: dict[str, AnyColumn] = {}
     for key, values in maps.columns.items():
         if key in ("type", "process", "f", "key"):
@@ -144,7 +145,7 @@ def _others(maps: Maps) -> dict[str, AnyColumn]:
 
 
 def _index(recorded: AnyColumn | None, usable: Bool) -> tuple[Column, tuple[str, ...]]:
-    """The recorded place in the total order; the order of the file where an operation has none."""
+    """Returns the recorded index, or file order if any operation lacks one."""
     if isinstance(recorded, Column) and recorded.present[usable].all():
         return recorded, ()
     why = "" if recorded is None else f", for {int((~recorded.present[usable]).sum())} have no :index"
@@ -157,7 +158,7 @@ def _only(column: AnyColumn, rows: Bool) -> Column:
     return Column(np.where(rows, column.values, -1), column.present & rows, column.texts)
 
 
-def _replaced(column: Column, rows: Bool, text: str) -> Column:
+def _replace_rows(column: Column, rows: Bool, text: str) -> Column:
     """A text column that says `text` in some rows."""
     if not rows.any():
         return column

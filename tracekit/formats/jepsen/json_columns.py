@@ -1,4 +1,4 @@
-"""Columns of values in canonical JSON, gathered batch by batch from spans of a text."""
+"""Builds columns of canonical JSON from byte ranges of a text, batch by batch."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column
 
 Bad = Callable[[int, str], object]
-"""Told of a row whose value cannot be read, and why."""
+"""A callback for a row whose value cannot be read, with the reason."""
 
 NULL, INTEGER, TEXT, OTHER = range(4)  # as in kernels/edn.py
 
 
 class Source:
-    """A text under scanning: its bytes as the kernels take them, and how an unusual value is read.
+    """A text that is being scanned, together with the means to parse it.
 
     Parameters
     ----------
     kernel: kernels/edn.py, interpreted or compiled.
-    parse: the complete parser: text of one value to canonical JSON, None for null. Raises ValueError.
+    parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and raises ValueError.
     """
 
     def __init__(self, data: bytes, is_json: bool, kernel: Kernels, parse: Callable[[str], str | None]) -> None:
@@ -37,12 +37,12 @@ class Source:
         self.stack = np.empty(kernel.MAX_DEPTH, np.int64)
 
     def text(self, start: int, end: int) -> str:
-        """A stretch of the text."""
+        """Decodes a range of bytes."""
         return self.data[start:end].decode("utf-8", "replace")
 
 
 class JsonColumn:
-    """One value a row: absent, an integer, or canonical JSON text."""
+    """A column whose values are absent, integers, or canonical JSON."""
 
     def __init__(self, rows: int) -> None:
         self.kind = np.zeros(rows, np.int8)
@@ -52,13 +52,13 @@ class JsonColumn:
 
     @classmethod
     def of(cls, source: Source, spans: Int64, bad: Bad) -> JsonColumn:
-        """The values at the spans, negative ones absent. `bad` is told rows whose value cannot be read, and why."""
+        """Reads the values in the given ranges. A negative range is absent, and an unreadable one goes to `bad`."""
         column = cls(len(spans))
         column.add(source, spans, slice(None), bad)
         return column
 
     def add(self, source: Source, spans: Int64, rows: slice | Int64, bad: Bad) -> None:
-        """Fills some rows; calls come in order of rows. O(bytes)."""
+        """Fills some rows. Calls must come in row order. O(bytes)."""
         where = np.arange(len(self.kind))[rows] if isinstance(rows, slice) else rows
         room = int(3 * (spans[:, 1] - spans[:, 0]).sum()) + 8
         out, ends = np.empty(room, np.uint8), np.zeros(len(spans), np.int64)
@@ -80,7 +80,7 @@ class JsonColumn:
             bad(row, str(error))
 
     def set(self, row: int, value: str | None) -> None:
-        """One row that the kernels did not read."""
+        """Sets one row that the kernel did not read."""
         number = as_int(value)
         self.kind[row] = NULL if value is None else OTHER if number is None else INTEGER
         if number is not None:
@@ -98,7 +98,7 @@ class JsonColumn:
         return bool((self.kind <= INTEGER).all())
 
     def column(self) -> Column:
-        """Numbers where all values are; else canonical JSON text. O(n log n)."""
+        """Returns integers if all values are integers, and canonical JSON otherwise. O(n log n)."""
         if self.is_number:
             present = self.kind == INTEGER
             return Column(self.number, None if present.all() else present)
@@ -117,19 +117,19 @@ class JsonColumn:
         return coded(texts, codes)
 
     def names(self) -> Column:
-        """The values as plain text: strings without quotes. What is no string stays JSON."""
-        return renamed(self.column(), lambda text: str(json.loads(text)) if text.startswith('"') else text)
+        """Returns the values with the quotes removed from strings. Other values stay JSON."""
+        return map_texts(self.column(), lambda text: str(json.loads(text)) if text.startswith('"') else text)
 
     def key(self) -> Column:
-        """The values as keys: numbers where all are, plain text where all are strings, else JSON."""
+        """Returns the values as keys: integers or plain strings if all have that type, and JSON otherwise."""
         column = self.column()
         if column.texts is None or not all(text.startswith('"') for text in column.texts.to_pylist()):
             return column
-        return renamed(column, json.loads)
+        return map_texts(column, json.loads)
 
 
-def renamed(column: Column, name: Callable[[str], str]) -> Column:
-    """The column with its texts, or its numbers as texts, changed."""
+def map_texts(column: Column, name: Callable[[str], str]) -> Column:
+    """Applies a function to a column's strings, or to its numbers written as strings."""
     if column.texts is not None:
         return coded([name(text) for text in column.texts.to_pylist()], column.values)
     distinct, places = factorize(column.values)

@@ -10,9 +10,9 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
-from tracekit.formats.jepsen.scan import BYTES_OF_WORK, canonical_edn
+from tracekit.formats.jepsen.scan import BYTES_PER_STEP, canonical_edn
 from tracekit.formats.jepsen.values import transactions
-from tracekit.formats.matches import find_all, set_aside_rest, texts_at
+from tracekit.formats.matches import find_all, skip_unmatched_lines, texts_at
 from tracekit.formats.text import Rejects, coded, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
@@ -22,7 +22,7 @@ from tracekit.trace.trace import NOT_AN_EVENT, Trace
 
 NAME = "jepsen-log"
 EXAMPLE = "INFO  jepsen.util - 0\t:invoke\t:write\t3"
-# What is bounded or possessive here keeps hostile lines from taking quadratic time.
+# The bounded and possessive repetitions keep pathological lines from taking quadratic time.
 LINE = re.compile(
     rb"^(?:[^\n]{0,500}?\bjepsen\.[\w.-]{1,100}(?: {1,9}-|:)[ \t]++)?"
     rb"(?P<process>\d+|:nemesis[\w-]*)[ \t]++:(?P<kind>invoke|ok|fail|info)[ \t]++:(?P<f>[^\s:]++)[ \t]++"
@@ -38,14 +38,13 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one history of the file; line order is its `index`. O(bytes).
+    """Reads the file's history, with line order as its `index`, and skips other output. O(bytes).
 
-    Lines of other log output are set aside. A keyword where an `info` or `fail` completion has its value
-    (``:timed-out``) says why the operation ended so, and becomes `error`.
+    If an `info` or `fail` has a keyword such as ``:timed-out`` in place of its value, that keyword becomes its `error`.
 
     Raises
     ------
-    TracekitError: TK201 where no line is a history line.
+    TracekitError: TK201 if no line is a history line.
     """
     data = read_bytes(path).replace(b"\r\n", b"\n")
     spans = find_all(LINE, data, 0, len(data))
@@ -53,7 +52,7 @@ def read(path: Path) -> list[Trace]:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     rejects = Rejects(path.name)
     feeds = offsets_of(b"\n", data)
-    set_aside_rest(data, 0, len(data), spans[:, 0], feeds, rejects, NOT_AN_EVENT)
+    skip_unmatched_lines(data, 0, len(data), spans[:, 0], feeds, rejects, NOT_AN_EVENT)
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
     columns, bad = _columns(data, spans)
     rejects.add_many(lines[bad].tolist(), "the value is not EDN", lambda k: _line(data, spans[bad[k], 0]))
@@ -77,7 +76,7 @@ def _line(data: bytes, span: Int64) -> str:
 
 
 def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], Int64]:
-    """Every column of all history lines, and the rows whose value is not EDN."""
+    """Returns the columns of all history lines, and the rows whose value is not EDN."""
     process, kind, f, value, error = (spans[:, LINE.groupindex[name]].copy() for name in LINE.groupindex)
     fault = _begins_with_colon(data, process)
     kinds = texts_at(data, kind)
@@ -85,8 +84,8 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], Int64]:
     why = failed & _begins_with_colon(data, value)
     error[why] = value[why]
     value[why] = -1
-    source = Source(data, False, kernels("edn", len(data) // BYTES_OF_WORK), canonical_edn)
-    _behind(source, value, error, failed)
+    source = Source(data, False, kernels("edn", len(data) // BYTES_PER_STEP), canonical_edn)
+    _split_errors(source, value, error, failed)
     error[_begins_with_colon(data, error), 0] += 1
     bad: dict[int, str] = {}
     names = texts_at(data, f)
@@ -100,9 +99,8 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], Int64]:
     return columns | steps, np.array(sorted(bad), np.int64)
 
 
-def _behind(source: Source, value: Int64, error: Int64, failed: Bool) -> None:
-    """Where only blanks divide an operation's value from why it failed, the value is the first form; the error is any
-    text."""
+def _split_errors(source: Source, value: Int64, error: Int64, failed: Bool) -> None:
+    """Splits the error from a failed operation's value if only spaces separate them. The value is the first form."""
     ends = np.empty(len(value), np.int64)
     source.kernel.first_forms(source.data, source.json, value, ends, source.stack)
     more = failed & (value[:, 0] >= 0) & (ends < value[:, 1]) & (error[:, 0] < 0)
@@ -114,7 +112,7 @@ def _behind(source: Source, value: Int64, error: Int64, failed: Bool) -> None:
 
 
 def _begins_with_colon(data: bytes, spans: Int64) -> Bool:
-    """Whether each span is there, has a byte, and begins with a colon; the file may end before it does."""
+    """Returns which ranges are non-empty and start with a colon. An empty range may lie at the end of the file."""
     begin, end = spans.T
     there: Bool = (begin >= 0) & (begin < end)
     there[there] = np.frombuffer(data, np.uint8)[begin[there]] == COLON

@@ -1,4 +1,4 @@
-"""From the text of a Jepsen history to one column a key: maps of EDN or JSON, a map per line or in a list."""
+"""Scans a Jepsen history into one column per key. The maps are EDN or JSON, one per line or in a list."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ from tracekit.history.canonical import json_text
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 
-BYTES_OF_WORK = 4
-"""Bytes that cost about as much as one event elsewhere."""
+BYTES_PER_STEP = 4
+"""Scanning this many bytes costs about as much as one event does in other kernels."""
 OPERATIONS, PAIRS = 1 << 16, 1 << 19
-"""Sizes of a batch."""
+"""The maximum numbers of operations and of key-value pairs in a batch."""
 
 UNUSUAL = 1
 REASONS = {
@@ -37,16 +37,16 @@ _JSON_MAP = re.compile(rb'\{\s*(?:\}|"[^"\\]*(?:\\.[^"\\]*)*"\s*:\s*(?:["\[{\-0-
 
 @dataclass
 class Maps:
-    """The maps of a text, one a row.
+    """The maps in a text, one per row.
 
     Attributes
     ----------
-    spans: int64, shape (n, 2): where each stands.
-    status: shape (n,): 0, or why it could not be read (`REASONS`).
-    bad: rows with a value that could not be read, each with the reason.
-    columns: by key, without colon or quotes.
-    kept: by key, int64, shape (n, 2): the spans of values that were asked for instead of a column.
-    open: brackets around the maps that are never closed.
+    spans: int64, shape (n, 2): the byte range of each map.
+    status: shape (n,): 0, or the key in `REASONS` that says why the map is unreadable.
+    bad: the rows with an unreadable value, each with the reason.
+    columns: by key, without its colon or quotes.
+    kept: by key, int64, shape (n, 2): the byte ranges of the values that the caller wants unparsed.
+    open: how many brackets around the maps are never closed.
     """
 
     source: Source
@@ -58,37 +58,37 @@ class Maps:
     bad: dict[int, str] = field(default_factory=dict)
 
     def names(self, key: str) -> Column:
-        """The values of a key as plain text; all absent where no map has the key."""
+        """Returns a key's values as plain strings. All are absent if no map has the key."""
         return self.columns.get(key, JsonColumn(len(self.status))).names()
 
     def text(self, row: int) -> str:
-        """One map as it stands in the text."""
+        """Returns the source text of one map."""
         return self.source.text(int(self.spans[row, 0]), int(self.spans[row, 1]))
 
     def lines(self) -> Int64:
-        """Shape (n,): the line on which each map begins."""
+        """Returns the line on which each map starts."""
         feeds = offsets_of(b"\n", self.source.data)
         return np.searchsorted(feeds, self.spans[:, 0]) + 1
 
 
 def is_json(data: bytes) -> bool:
-    """Whether the first map is JSON's, not EDN's."""
+    """Whether the first map is JSON as opposed to EDN."""
     start = data.find(b"{")
     return start >= 0 and _JSON_MAP.match(data, start, start + 4096) is not None
 
 
 def scan(data: bytes, as_json: bool, keep: tuple[str, ...]) -> Maps:
-    """All maps of the text. Those that cannot be taken apart as they stand are written plainly, and scanned again."""
+    """Scans all maps. Those that the kernel cannot split are rewritten in a plain form and scanned again."""
     maps = _scan_lines(data, as_json, keep)
-    for written in (_plainly, _as_an_error):
+    for written in (_to_plain_form, _to_error):
         if as_json or not (maps.status == UNUSUAL).any():
             break
-        maps = _scan_lines(_rewritten(maps, written), as_json, keep)
+        maps = _scan_lines(_rewrite_unusual(maps, written), as_json, keep)
     return maps
 
 
 def _scan_lines(data: bytes, as_json: bool, keep: tuple[str, ...]) -> Maps:
-    """A map that does not end on its line is looked for across lines where that finds more."""
+    """Scans one map per line. If some map does not end on its line, tries across lines and keeps the better result."""
     maps = _scan(data, as_json, keep, one_line=True)
     if (maps.status > UNUSUAL).any():
         across = _scan(data, as_json, keep, one_line=False)
@@ -97,7 +97,7 @@ def _scan_lines(data: bytes, as_json: bool, keep: tuple[str, ...]) -> Maps:
 
 
 def _scan(data: bytes, as_json: bool, keep: tuple[str, ...], one_line: bool) -> Maps:
-    kernel = kernels("edn", len(data) // BYTES_OF_WORK)
+    kernel = kernels("edn", len(data) // BYTES_PER_STEP)
     source = Source(data, as_json, kernel, _canonical_json if as_json else canonical_edn)
     most = data.count(b"{") + data.count(b"\n") + 1
     maps = Maps(source, np.empty((0, 2), np.int64), np.empty(0, np.int64), {}, {}, 0)
@@ -108,14 +108,14 @@ def _scan(data: bytes, as_json: bool, keep: tuple[str, ...], one_line: bool) -> 
     done = 0
     while True:
         kernel.scan(source.data, int(as_json), int(one_line), source.stack, keys, operations, pairs, state)
-        found = int(state[2])
-        if not found:
+        scanned = int(state[2])
+        if not scanned:
             break
-        batches.append(operations[:found].copy())
+        batches.append(operations[:scanned].copy())
         for number in range(len(names), int(state[1])):
             names.append(_name(source.text(int(keys[number, 0]), int(keys[number, 1])), names))
-        _gather(maps, names, operations[:found], pairs[: int(state[3])], done, most, keep)
-        done += found
+        _gather(maps, names, operations[:scanned], pairs[: int(state[3])], done, most, keep)
+        done += scanned
     table = np.concatenate(batches) if batches else np.empty((0, 4), np.int64)
     maps.spans, maps.status, maps.open = table[:, :2], table[:, 3], int(state[4])
     for column in maps.columns.values():
@@ -127,7 +127,7 @@ def _scan(data: bytes, as_json: bool, keep: tuple[str, ...], one_line: bool) -> 
 def _gather(
     maps: Maps, names: list[str], operations: Int64, pairs: Int64, done: int, most: int, keep: tuple[str, ...]
 ) -> None:
-    """One batch's values into their columns."""
+    """Adds one batch of values to their columns."""
     ends = np.append(operations[1:, 2], len(pairs))
     rows = np.repeat(np.arange(done, done + len(operations)), ends - operations[:, 2])
     for number in np.unique(pairs[:, 0]).tolist():
@@ -142,7 +142,7 @@ def _gather(
 
 
 def _name(key: str, known: list[str]) -> str:
-    """A key without colon or quotes; one that is there already, written otherwise, gets a name of its own."""
+    """Strips a key's colon or quotes. If another spelling already has that name, adds a prefix."""
     name = key[1:]
     if key.startswith('"'):
         try:
@@ -154,8 +154,8 @@ def _name(key: str, known: list[str]) -> str:
     return name
 
 
-def _rewritten(maps: Maps, written: Callable[[str], str]) -> bytes:
-    """The text with maps that the scanner cannot take apart (discards, odd keys) written otherwise, on their lines."""
+def _rewrite_unusual(maps: Maps, written: Callable[[str], str]) -> bytes:
+    """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line numbers."""
     data, parts, end = maps.source.data, [], 0
     for row in np.flatnonzero(maps.status == UNUSUAL).tolist():
         start, stop = maps.spans[row].tolist()
@@ -165,20 +165,20 @@ def _rewritten(maps: Maps, written: Callable[[str], str]) -> bytes:
     return b"".join([*parts, data[end:]])
 
 
-def _plainly(text: str) -> str:
+def _to_plain_form(text: str) -> str:
     try:
         return edn.plain_map(edn.parse(text))
     except edn.EdnError as error:
         return f'"{error}"'.replace("\\", "/")
 
 
-def _as_an_error(text: str) -> str:
-    """For what is no plainer when it is written plainly: a keyword with a zero byte."""
+def _to_error(text: str) -> str:
+    """Replaces a map that is still unusual after rewriting, such as one with a zero byte in a keyword."""
     return '"the map cannot be read"'
 
 
 def canonical_edn(text: str) -> str | None:
-    """One form of EDN as canonical JSON, None for nil. Raises EdnError."""
+    """Converts one EDN form to canonical JSON, or None for nil. Raises EdnError."""
     form = edn.parse(text)
     return None if form is None else edn.to_json(form)
 

@@ -1,4 +1,4 @@
-"""What the values of a Jepsen history mean: transactions, keys of jepsen.independent, or plain values."""
+"""Interprets the values in a Jepsen history as transactions, keys of jepsen.independent, or plain values."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ FIRST_STEP = re.compile(rb'[\[(]\s*\[\s*(?::[rw]|"[rw]")[\s,]')
 
 
 def without(spans: Int64, rows: Bool) -> Int64:
-    """The spans with those of some rows made absent."""
+    """Returns a copy of the ranges in which the given rows are absent."""
     kept = spans.copy()
     kept[rows] = -1
     return kept
 
 
 def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dict[str, AnyColumn], Bool]:
-    """Columns `txn` and `f` where values are lists of micro-operations ``[f key value]``, and which rows have them.
+    """Returns the columns `txn` and `f` for values that are lists of ``[f key value]``, and the rows that have them.
 
-    Those are the values of operations with the `f` ``txn``; and those of operations without any `f`, where all of them
-    are such lists. So it is with `read` and `write` in a history without ``txn``, as in the workload long-fork.
+    The values of ``txn`` operations qualify. So do those of operations without an `f`, if all of them are such lists.
+    The same goes for `read` and `write` in a history without ``txn``, as in the long-fork workload.
     """
     named = f.present & (f.values == f.code("txn")) if f.texts is not None else np.zeros(len(f), np.bool_)
     candidates = (spans[:, 0] >= 0) & (named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any()))
@@ -49,13 +49,13 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
     offsets = np.concatenate([[0], np.cumsum(np.maximum(counts, 0))])
     items = {"f": micro_f.names(), "key": key.key(), "value": value.column()}
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
-    alike = f.present & isin(f.values, f.values[have])  # also the half of a call that has no value
+    alike = f.present & isin(f.values, f.values[have])  # include the invocation or completion that has no value
     named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.values))
     return {"txn": ListColumn(offsets, items, None if have.all() else have), "f": named_f}, have
 
 
 def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
-    """The rows of `read` and `write`; none, unless the first of their values begins as a transaction does."""
+    """Returns the rows of `read` and `write` if their first value starts like a transaction, and no rows otherwise."""
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
     rows: Bool = f.present & isin(f.values, codes)
     return rows & any(FIRST_STEP.match(source.data, at) for at in spans[rows & (spans[:, 0] >= 0), 0][:1].tolist())
@@ -74,12 +74,16 @@ def _micro_operations(source: Source, spans: Int64) -> tuple[Int64, Int64]:
 def independent(
     source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool
 ) -> tuple[Int64, Int64, Int64] | None:
-    """The spans of keys, of values, and of the new values of a cas ``[key old new]`` (whose old one is the value); None
-    where the history is not one of jepsen.independent.
+    """Splits the values of a jepsen.independent history, or returns None for any other history.
 
-    Its tuples are written as plain vectors, as a cas's ``[old new]`` is. So the whole history decides: every value is a
-    pair whose first part is neither nil nor a collection; an invocation that is no cas has nil as its second part, or
-    every cas has a pair there or two more parts; and completions have the keys of their invocations.
+    The result has the byte ranges of the keys, of the values, and of the new values of a cas ``[key old new]``.
+
+    Its tuples look like any vector, such as the ``[old new]`` of a cas, so the whole history has to decide:
+
+    - Every value is a pair whose first part is neither nil nor a collection.
+    - Some invocation other than a cas has nil as its second part, or there is a cas. Every cas has a key and two
+    values.
+    - Completions have the same keys as their invocations.
     """
     counts, parts = np.empty(len(spans), np.int64), np.empty((len(spans), 3, 2), np.int64)
     source.kernel.members(source.data, source.json, spans, counts, parts, source.stack)
@@ -106,21 +110,21 @@ def independent(
     return (first, second, third) if (key.values[before] == key.values[after])[answered].all() else None
 
 
-def paired(values: Column, new: Column, both: Bool) -> Column:
-    """Values as canonical JSON, as ``[old,new]`` in the rows that have both."""
+def pair_values(values: Column, new: Column, both: Bool) -> Column:
+    """Returns the values as canonical JSON, with ``[old,new]`` in the rows that have both."""
     if not both.any():
         return values
     (old_texts, old), (new_texts, codes) = _as_texts(values), _as_texts(new)
     pairs, which = np.unique(np.stack([old[both], codes[both]]), axis=1, return_inverse=True)
-    old_texts, new_texts = [*old_texts, "null"], [*new_texts, "null"]  # an absent one has the code -1
+    old_texts, new_texts = [*old_texts, "null"], [*new_texts, "null"]  # the code -1 selects the last
     texts = [f"[{old_texts[a]},{new_texts[b]}]" for a, b in pairs.T.tolist()]
-    found = old.copy()
-    found[both] = len(old_texts) + which.reshape(-1)
-    return coded([*old_texts, *texts], found)
+    combined = old.copy()
+    combined[both] = len(old_texts) + which.reshape(-1)
+    return coded([*old_texts, *texts], combined)
 
 
 def _as_texts(column: Column) -> tuple[list[str], Int64]:
-    """The distinct values as JSON, and each row's place among them; -1 where absent."""
+    """Returns the distinct values as JSON, and each row's index among them, or -1 if it is absent."""
     if column.texts is not None:
         return column.texts.to_pylist(), column.values.astype(np.int64)
     distinct, places = factorize(column.values)

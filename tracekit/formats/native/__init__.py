@@ -1,1 +1,1 @@
-"""tracekit's own events as text: JSON Lines (`recording`) and CSV (`recording_csv`)."""
+"""tracekit's own schema as text: JSON Lines (`recording`) and CSV (`recording_csv`)."""

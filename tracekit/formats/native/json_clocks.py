@@ -1,4 +1,4 @@
-"""Vector clocks in JSON: maps from process to number, or lists in the order of declared processes."""
+"""Vector clocks in JSON, either as objects keyed by process or as lists in the declared order of processes."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LISTS = ARROW["list<int64>"]
 
 @dataclass(frozen=True, eq=False, slots=True)
 class _Maps:
-    """Clocks that name their components, one after the other: the fields of `Entries`."""
+    """A batch of clocks with named components. The fields are those of `Entries`."""
 
     lengths: Int64
     component: Int64
@@ -33,7 +33,7 @@ class _Maps:
 
 
 class Clocks:
-    """Gathers vector clocks; `bad` is told positions, from 0 over all batches, that hold none."""
+    """Collects vector clocks in batches. `bad` is called with the overall row number of each invalid one."""
 
     def __init__(self, bad: Callable[[int, Any], object]) -> None:
         self.bad = bad
@@ -42,13 +42,13 @@ class Clocks:
         self.codes: defaultdict[str, int] = defaultdict(count().__next__)
 
     def skip(self, rows: int) -> None:
-        """No clocks in the next rows."""
+        """Adds rows without a clock."""
         if rows:
             self.batches.append(pa.nulls(rows, LISTS))
             self.count += rows
 
     def add(self, values: list[Any]) -> None:
-        """The next rows' clocks, None where absent."""
+        """Adds the clocks of the next rows. None is absent."""
         batch = self._batch(values)
         if batch is None:
             for place, value in enumerate(values):
@@ -56,19 +56,19 @@ class Clocks:
                     self.bad(self.count + place, value)
                     values[place] = None
             batch = self._batch(values)
-        if batch is None:  # maps and lists
+        if batch is None:  # the batch mixes objects and lists
             self.batches += [b for value in values if (b := self._batch([value])) is not None]
         else:
             self.batches.append(batch)
         self.count += len(values)
 
     def _batch(self, values: list[Any]) -> pa.Array | _Maps | None:
-        """The clocks of some rows; None where they are not all maps, or all lists, of what a clock can have."""
+        """Converts a batch of clocks. Returns None unless they are all valid objects or all valid lists."""
         kinds = set(map(type, values)) - {type(None)}
         if kinds == {dict}:
             maps = [value or {} for value in values]
             numbers = list(chain.from_iterable(map(dict.values, maps)))
-            if not _are_stamps(numbers) or any("" in m or NEMESIS in m for m in maps):
+            if not _are_timestamps(numbers) or any("" in m or NEMESIS in m for m in maps):
                 return None
             names = chain.from_iterable(maps)
             return _Maps(
@@ -77,12 +77,12 @@ class Clocks:
                 value=np.fromiter(numbers, np.int64, len(numbers)),
                 present=np.fromiter((value is not None for value in values), np.bool_, len(values)),
             )
-        if kinds <= {list} and _are_stamps(list(chain.from_iterable(v for v in values if v is not None))):
+        if kinds <= {list} and _are_timestamps(list(chain.from_iterable(v for v in values if v is not None))):
             return pa.array(values, LISTS)
         return None
 
     def components(self, declared: Sequence[str], process: AnyColumn) -> list[str]:
-        """The components of all clocks: declared ones, then processes with events, then others that clocks name."""
+        """Returns the components: the declared ones, then processes with events, then any others that clocks name."""
         if not any(isinstance(batch, _Maps) for batch in self.batches):
             return list(declared)
         assert isinstance(process, Column), "process is text"
@@ -90,11 +90,12 @@ class Clocks:
         return [name for name in dict.fromkeys([*declared, *owners, *self.codes]) if name not in ("", NEMESIS)]
 
     def column(self, components: Sequence[str], at: str) -> AnyColumn:
-        """All clocks as lists in the order of the components.
+        """Returns all clocks as lists in the order of `components`.
 
         Raises
         ------
-        TracekitError: TK106 for lists whose components nothing names; TK207 where there are too many.
+        TracekitError: TK106 if clocks are lists and nothing names their components, TK207 if there are too many
+            entries.
         """
         lists = [batch for batch in self.batches if not isinstance(batch, _Maps)]
         if not components and any(batch.null_count < len(batch) for batch in lists):
@@ -109,7 +110,7 @@ class Clocks:
             return from_arrow(pa.chunked_array(lists, LISTS))
         starts = np.cumsum([0, *(len(b.lengths if isinstance(b, _Maps) else b) for b in self.batches)])
         maps = [
-            b if isinstance(b, _Maps) else self._named(b, components, int(start))
+            b if isinstance(b, _Maps) else self._name_components(b, components, int(start))
             for b, start in zip(self.batches, starts[:-1], strict=True)
         ]
         place = {name: k for k, name in enumerate(components)}
@@ -122,8 +123,8 @@ class Clocks:
         )
         return entries.lists(at)
 
-    def _named(self, lists: pa.Array, components: Sequence[str], start: int) -> _Maps:
-        """Clocks that are lists, where others are maps; one with more entries than there are processes is bad."""
+    def _name_components(self, lists: pa.Array, components: Sequence[str], start: int) -> _Maps:
+        """Names the components of list clocks, in a file that mixes both forms. A list that is too long is invalid."""
         clocks = lists.to_pylist()
         for place, clock in enumerate(clocks):
             if clock is not None and len(clock) > len(components):
@@ -135,7 +136,7 @@ class Clocks:
         return named if isinstance(named, _Maps) else absent
 
 
-def _are_stamps(numbers: Iterable[Any]) -> bool:
-    """Whether all are numbers that a clock can have."""
+def _are_timestamps(numbers: Iterable[Any]) -> bool:
+    """Whether all values are valid clock entries."""
     numbers = list(numbers)
     return set(map(type, numbers)) <= {int} and (not numbers or (min(numbers) >= 0 and max(numbers) <= MAX_TIMESTAMP))

@@ -1,7 +1,7 @@
-"""Values of one field in many JSON objects, batch by batch, as one column of a trace.
+"""Builds a column of a trace from one field of many JSON objects, batch by batch.
 
-A column's type is a `Type` of the schema, its name as ``tracekit.columns`` declares it, or unknown and found from the
-values: integers with fractions become fractions, any other mixture canonical JSON text.
+The column's type comes from the schema or from ``tracekit.columns``, or else is inferred from the values. A mix of
+integers and floats becomes floats. Any other mix becomes canonical JSON.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.schema import Type
 
 JSON = "json"
-"""Any JSON value: a column of integers where all are, else of canonical JSON text."""
+"""Any JSON value. The column holds integers if all values are integers, and canonical JSON otherwise."""
 
 KEY = "string or int64 or json"
-"""A column of integers or of texts where all values are, else of canonical JSON text."""
+"""The column holds integers or strings if all values have that type, and canonical JSON otherwise."""
 
 Want = str | Mapping[str, str] | None
-"""A type's name; for lists of objects the types of their members; None: found from the values."""
+"""The name of a type, or the types of the members for a list of objects, or None to infer the type."""
 
 TRANSACTION: Mapping[str, str] = {"f": Type.TEXT, "key": KEY, "value": JSON, "version": Type.INT}
 
@@ -35,18 +35,18 @@ ARROW: Mapping[str, pa.DataType] = {
     "list<int64>": pa.list_(pa.int64()), "list<float64>": pa.list_(pa.float64()), "list<bool>": pa.list_(pa.bool_()),
     "list<string>": pa.list_(pa.string()),
 }  # fmt: skip
-"""The types that need no thought, and what they are in Arrow."""
+"""The types that map directly to Arrow."""
 
 EMPTY = pa.list_(pa.null())
-"""Lists of nothing yet: they become lists of whatever the others hold."""
+"""The type of a batch of empty lists. It takes its member type from the other batches."""
 
 LOW, HIGH = -(2**63), 2**63 - 1
 NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
-"""Fractions that JSON has no number for, as text."""
+"""The strings that stand for floats which JSON cannot express."""
 
 
 class Values:
-    """Gathers the values of one field; `bad` is told positions, from 0 over all batches, that hold no such value."""
+    """Collects the values of one field. `bad` is called with the overall row number of each value of a wrong type."""
 
     def __init__(self, want: Want, bad: Callable[[int, Any], object]) -> None:
         self.want = want
@@ -56,14 +56,14 @@ class Values:
         self.encoded: list[bool] = []
 
     def skip(self, rows: int) -> None:
-        """The field is absent in the next rows."""
+        """Adds rows that lack the field."""
         if rows:
             self.batches.append(pa.nulls(rows))
             self.encoded.append(False)
             self.count += rows
 
     def add(self, values: list[Any]) -> None:
-        """The next rows' values, None where absent."""
+        """Adds the values of the next rows. None is absent."""
         kinds = set(map(type, values)) - {type(None)}
         array, encoded = self._array(values, kinds)
         self.batches.append(array)
@@ -73,15 +73,15 @@ class Values:
     def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
         want = self.want
         if isinstance(want, str) and want in ARROW:
-            if kinds <= _QUICK.get(want, set()):
+            if kinds <= _NATIVE_TYPES.get(want, set()):
                 try:
                     return pa.array(values, ARROW[want]), False
                 except (pa.ArrowException, OverflowError):
-                    pass  # an integer beyond 64 bits is among them
-            return pa.array(self._fitting(values, lambda v: _fit(v, want)), ARROW[want]), False
+                    pass  # an integer does not fit in 64 bits
+            return pa.array(self._convert_each(values, lambda v: _convert(v, want)), ARROW[want]), False
         if want == Type.TEXT_OR_INT:
             if not kinds <= {int, str}:
-                values = self._fitting(values, lambda v: v if type(v) in (int, str) else None)
+                values = self._convert_each(values, lambda v: v if type(v) in (int, str) else None)
             if kinds <= {int} and _in_range(values):
                 return pa.array(values, pa.int64()), False
             return pa.array([None if v is None else str(v) for v in values], pa.string()), False
@@ -89,12 +89,12 @@ class Values:
             return pa.array(values, pa.int64() if kinds else None), False
         if kinds <= {str} and want != JSON:
             return pa.array(values, pa.string()), False
-        found = _found(values, kinds) if want is None else None
-        if found is not None:
-            return found, False
-        return pa.array(self._fitting(values, _json_unless_too_deep), pa.string()), True
+        inferred = _infer_array(values, kinds) if want is None else None
+        if inferred is not None:
+            return inferred, False
+        return pa.array(self._convert_each(values, _json_unless_too_deep), pa.string()), True
 
-    def _fitting(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
+    def _convert_each(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
         fitted = [None if v is None else fit(v) for v in values]
         for place, (value, now) in enumerate(zip(values, fitted, strict=True)):
             if now is None and value is not None:
@@ -102,7 +102,7 @@ class Values:
         return fitted
 
     def column(self) -> AnyColumn:
-        """All values as a column."""
+        """Returns all values as a column."""
         want = self.want
         kinds = {b.type for b in self.batches} - {pa.null(), EMPTY}
         if isinstance(want, str) and want in ARROW:
@@ -127,7 +127,7 @@ class Values:
 
 
 class Objects:
-    """Gathers a field whose values are lists of micro-operations: objects with known members, or lists of these."""
+    """Collects a field that holds lists of micro-operations. Each is an object, or a list of its members."""
 
     def __init__(self, members: Mapping[str, str], bad: Callable[[int, Any], object]) -> None:
         self.bad = bad
@@ -141,13 +141,13 @@ class Objects:
         self.bad(self.owner[place], value)
 
     def skip(self, rows: int) -> None:
-        """The field is absent in the next rows."""
+        """Adds rows that lack the field."""
         self.lengths += [0] * rows
         self.present += [False] * rows
         self.count += rows
 
     def add(self, values: list[Any]) -> None:
-        """The next rows' values, None where absent."""
+        """Adds the values of the next rows. None is absent."""
         for place, value in enumerate(values):
             if value is not None and not (type(value) is list and all(type(v) in (dict, list) for v in value)):
                 self.bad(self.count + place, value)
@@ -163,7 +163,7 @@ class Objects:
         self.count += len(values)
 
     def column(self) -> AnyColumn:
-        """All values as a column."""
+        """Returns all values as a column."""
         offsets = np.concatenate([[0], np.cumsum(np.array(self.lengths, np.int64))])
         items = {name: member.column() for name, member in self.members.items()}
         items = {name: item for name, item in items.items() if name != "version" or item.present.any()}
@@ -172,16 +172,16 @@ class Objects:
         return ListColumn(offsets, items, None if present.all() else present)  # type: ignore[arg-type]  # as asserted
 
 
-_QUICK: Mapping[str, set[type]] = {
+_NATIVE_TYPES: Mapping[str, set[type]] = {
     "int64": {int}, "float64": {int, float}, "bool": {bool}, "string": {str},
 }  # fmt: skip
 
 
-def _fit(value: Any, want: str) -> Any:
-    """The value as one of the type; None where it is none."""
+def _convert(value: Any, want: str) -> Any:
+    """Converts a value to the type, or returns None if it has another type."""
     kind = type(value)
     if want.startswith("list<"):
-        fitted = [_fit(v, want[5:-1]) for v in value] if kind is list else [None]
+        fitted = [_convert(v, want[5:-1]) for v in value] if kind is list else [None]
         return None if any(v is None for v in fitted) else fitted
     if want == "int64":
         whole = int(value) if kind is float and value.is_integer() and abs(value) < 2**53 else value
@@ -211,10 +211,10 @@ def _in_range(values: Iterable[Any]) -> bool:
     return not numbers or (min(numbers) >= LOW and max(numbers) <= HIGH)
 
 
-def _found(values: list[Any], kinds: set[type]) -> pa.Array | None:
-    """Fractions, truth values, or lists of one sort, by their own type; None for a mixture."""
+def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
+    """Infers the type of floats, booleans or uniform lists. Returns None for any other mix."""
     if kinds <= {int, float} or (kinds == {float, str} and all(type(v) is not str or v in NOT_FINITE for v in values)):
-        return pa.array([None if v is None else _fit(v, "float64") for v in values], pa.float64())
+        return pa.array([None if v is None else _convert(v, "float64") for v in values], pa.float64())
     if kinds == {bool}:
         return pa.array(values, pa.bool_())
     if kinds != {list}:
@@ -234,7 +234,7 @@ _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}
 
 
 def _json_of(array: pa.Array) -> pa.Array:
-    """Numbers, texts and lists as canonical JSON text."""
+    """Converts numbers, strings or lists to canonical JSON."""
     if pa.types.is_null(array.type) or pa.types.is_integer(array.type):
         return array.cast(pa.string())
     if pa.types.is_string(array.type):

@@ -1,4 +1,4 @@
-"""What the lines of a log say that are no events: what the run declares, and whether the log was closed."""
+"""The metadata lines of a log: what the run declares, and whether the log was closed."""
 
 from __future__ import annotations
 
@@ -14,18 +14,19 @@ from tracekit.trace.trace import SetAside, SetAsides
 
 TYPES = {*ARROW, JSON, KEY, Type.TEXT_OR_INT.value}
 KNOWN = ("run", "processes", "columns", "set_aside")
-NOT_FITTING = "a line of metadata that contradicts an earlier one"
+CONTRADICTION = "a line of metadata that contradicts an earlier one"
 
 
 class Metadata:
-    """Gathers the metadata of one file, which may be several logs one after the other (``cat n1.jsonl n2.jsonl``).
+    """Collects the metadata of one file, which may be several concatenated logs (``cat n1.jsonl n2.jsonl``).
 
     Attributes
     ----------
-    sections: how many lines declare something; each begins a log.
-    run, processes, columns, set_aside: what they declare; the first one counts, one that differs is set aside.
-    closed: whether all processes of the execution are declared; typed: whether all columns are.
-    complete: whether each log's last line says that nothing is missing.
+    sections: the number of header lines. Each starts a log.
+    run, processes, columns, set_aside: what the headers declare. The first declaration counts, and one that differs is
+    skipped.
+    closed, typed: whether all processes, and all columns, are declared.
+    complete: whether every log ends with a line that says that nothing is missing.
     """
 
     def __init__(self, at: str, rejects: Rejects) -> None:
@@ -54,25 +55,25 @@ class Metadata:
 
     @property
     def inferred(self) -> tuple[str, ...]:
-        """What had to be assumed."""
+        """What the reader had to assume."""
         return () if self.sections else (f"schema version {VERSION} (not declared)",)
 
     def event(self) -> None:
-        """An event was read: what was closed before it goes on."""
+        """Notes an event, which reopens a log that was closed."""
         self._ended = False
 
     def end(self, complete: Any, line: int) -> None:
-        """A line that says whether anything is missing before it."""
+        """Reads a line that says whether the log is complete up to here."""
         self._ended = complete is True
         if not isinstance(complete, bool):
             self.rejects.add(line, "tracekit.complete is neither true nor false", str(complete), "tracekit.complete")
 
     def begin(self, row: dict[str, Any], line: int) -> None:
-        """A line that declares something.
+        """Reads a header line.
 
         Raises
         ------
-        TracekitError: TK107 for what is declared in a wrong way, TK108 for a newer version of the schema.
+        TracekitError: TK107 if a declaration is malformed, TK108 if the schema is newer than this version reads.
         """
         at = f"{self.at}, line {line}"
         version = row.get("tracekit.version", VERSION)
@@ -92,7 +93,7 @@ class Metadata:
                 self.raw[name] = value
                 getattr(self, f"_take_{name}")(value, at)
             elif value != self.raw[name]:
-                self.rejects.add(line, NOT_FITTING, json.dumps(value), f"tracekit.{name}")
+                self.rejects.add(line, CONTRADICTION, json.dumps(value), f"tracekit.{name}")
         self._ended = row.get("tracekit.complete") is True
 
     def _take_run(self, value: Any, at: str) -> None:
@@ -101,17 +102,17 @@ class Metadata:
     def _take_processes(self, value: Any, at: str) -> None:
         names = isinstance(value, list) and all(isinstance(p, str) and p for p in value)
         if not names or len(set(value)) != len(value):
-            raise _wrong("processes", value, 'a list of different names: ["n1", "n2"]', at)
+            raise _malformed("processes", value, 'a list of different names: ["n1", "n2"]', at)
         self.processes = value
 
     def _take_columns(self, value: Any, at: str) -> None:
         want = f"an object from a column's name to its type: {', '.join(sorted(TYPES))}"
         if not isinstance(value, dict):
-            raise _wrong("columns", value, want, at)
+            raise _malformed("columns", value, want, at)
         for kind in value.values():
             members = list(kind.values()) if isinstance(kind, dict) else [kind]
             if not all(isinstance(member, str) and member in TYPES for member in members):
-                raise _wrong("columns", kind, want, at)
+                raise _malformed("columns", kind, want, at)
         self.columns = dict(value)
 
     def _take_set_aside(self, value: Any, at: str) -> None:
@@ -122,10 +123,10 @@ class Metadata:
             )
             self.set_aside = SetAsides({str(k): int(v) for k, v in value["counts"].items()}, first)
         except (ValueError, KeyError, TypeError, AttributeError, OverflowError):
-            raise _wrong("set_aside", value, '{"counts": {reason: count}, "first": [...]}', at) from None
+            raise _malformed("set_aside", value, '{"counts": {reason: count}, "first": [...]}', at) from None
 
 
-def _wrong(name: str, value: Any, want: str, at: str) -> TracekitError:
+def _malformed(name: str, value: Any, want: str, at: str) -> TracekitError:
     return TracekitError(
         "TK107", f"the metadata entry tracekit.{name} has the wrong form", at=at, found=str(value)[:80], want=want
     )

@@ -1,7 +1,7 @@
-"""The recorder's logs: JSON Lines with the schema's column names, a line an event, in any language (docs/recording.md).
+"""The recorder's logs: JSON Lines with the schema's column names, one event per line (docs/recording.md).
 
-The file needs no end: a last line that its writer was stopped in is set aside. Lines with ``tracekit.version`` say what
-the run declares, ``{"tracekit.complete": true}`` that nothing is missing before it.
+The file needs no footer, and a last line that was only partly written is skipped. A line with ``tracekit.version``
+holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing before it is missing.
 """
 
 from __future__ import annotations
@@ -42,42 +42,42 @@ from tracekit.vocabulary import domain_fields
 NAME = "tracekit-jsonl"
 EXAMPLE = '{"process":"n1","kind":"send","message":"n1:0","lamport":1,"vclock":{"n1":1}}'
 BATCH = 1 << 11
-"""Lines that are parsed at a time: few enough for the processor's cache, which halves the time."""
-MOST = 1000
-"""Different fields that a file may have; the fields of more are set aside."""
+"""Lines parsed at once. A batch that fits the processor's cache takes half the time."""
+MAX_FIELDS = 1000
+"""The maximum number of distinct fields in a file. Further fields are skipped."""
 DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
 LARGE = re.compile(rb"\d{20}")
-"""Numbers that may not fit into 64 bits, which the fast parser rounds."""
+"""Matches numbers that may exceed 64 bits, which the fast parser would round."""
 
 NOT_JSON = "the line is not a JSON object"
 
 TYPES: dict[str, Want] = {"value": JSON, "key": KEY, "txn": TRANSACTION}
-"""Columns that JSON writes otherwise than Parquet does: values are themselves, and not JSON text."""
+"""Columns that differ between JSON and Parquet: in JSON, values appear directly instead of as encoded strings."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the first line that is an object is an event of the schema, or says what a run declares.
+    """Whether the first JSON object is a header or an event of the schema.
 
-    A kind in capitals is none of the schema's; its row is set aside, which says more than that no format fits.
+    A kind in upper case is invalid, but is accepted here: a skipped row tells the user more than "unknown format".
     """
     for line in first_lines(head, 20):
         row = _object(line)
         if row is not None:
-            return _declares(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
+            return _is_header(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
     return False
 
 
 def read(path: Path) -> list[Trace]:
-    """The one log of the file. O(bytes); a million lines take a few seconds.
+    """Reads the file as one log. O(bytes); a million lines take a few seconds.
 
-    `source` and `line` say where each event stands, unless the file declares its columns. Where it does not declare all
-    processes either (``tracekit.processes``), those that it names and has no events of count as not recorded.
+    `source` and `line` are added, unless the file declares its columns. Unless it declares its processes in
+    ``tracekit.processes``, a process that is mentioned but has no events counts as not recorded.
 
     Raises
     ------
-    TracekitError: TK201 no line is an event, TK106 lists as vector clocks whose components nothing names, TK107 and
-        TK108 as in the native file, TK207 vector clocks too large.
+    TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list clocks, TK107 or TK108
+        for bad metadata, TK207 if the vector clocks are too large.
     """
     data = read_bytes(path)
     log = _Log(path, data)
@@ -89,7 +89,7 @@ def read(path: Path) -> list[Trace]:
 
 
 class _Log:
-    """One file on its way to a trace."""
+    """The state of reading one file."""
 
     def __init__(self, path: Path, data: bytes) -> None:
         self.path = path
@@ -102,39 +102,41 @@ class _Log:
         self.last: dict[str, Any] = {}
 
     def parse(self) -> None:
-        """Every line: an event, metadata, or set aside."""
+        """Reads every line as an event or as metadata, or skips it."""
         for first, lines in line_batches(self.data, BATCH):
-            rows = _parsed(lines)
+            rows = _parse_lines(lines)
             if all(type(row) is dict and "kind" in row for row in rows):
-                self._settle_torn(rows[0])
+                self._classify_bad_line(rows[0])
                 self.metadata.event()
                 self._add(rows, range(first, first + len(rows)))
                 self.last = rows[-1]
             else:
-                events, numbers = self._sort(rows, lines, first)
+                events, numbers = self._separate_events(rows, lines, first)
                 self._add(events, numbers)
-        self._settle_torn(None)
+        self._classify_bad_line(None)
 
-    def _sort(self, rows: list[Any], lines: list[bytes], first: int) -> tuple[list[dict[str, Any]], list[int]]:
-        """Which rows are events, and their lines; metadata and what is neither is taken out."""
+    def _separate_events(
+        self, rows: list[Any], lines: list[bytes], first: int
+    ) -> tuple[list[dict[str, Any]], list[int]]:
+        """Returns the events and their line numbers, and handles the metadata and the bad lines among them."""
         events: list[dict[str, Any]] = []
         numbers: list[int] = []
         for number, (row, line) in enumerate(zip(rows, lines, strict=True), first):
             if row is None and not line.strip():
                 continue
-            if (_declares(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
+            if (_is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
                 raise TracekitError(
                     "TK107", "the metadata is nested too deeply", at=f"{self.path}, line {number}",
                     want=f"at most {MAX_DEPTH} levels",
                 )  # fmt: skip
             if type(row) is not dict:
-                self._settle_torn({})
+                self._classify_bad_line({})
                 self.torn = number, line
                 continue
-            self._settle_torn(row)
+            self._classify_bad_line(row)
             if COMPLETE in row and len(row) == 1:
                 self.metadata.end(row[COMPLETE], number)
-            elif _declares(row):
+            elif _is_header(row):
                 self.metadata.begin(row, number)
             else:
                 self.metadata.event()
@@ -143,9 +145,12 @@ class _Log:
                 self.last = row
         return events, numbers
 
-    def _settle_torn(self, following: dict[str, Any] | None) -> None:
-        """A bad line is torn if the file ends in it (`following` is None), a crash or a restart follows it, or if the
-        next event stands right behind the last one at their process: then none is missing."""
+    def _classify_bad_line(self, following: dict[str, Any] | None) -> None:
+        """Decides whether the last bad line was torn, which means that it hides no event.
+
+        It was if the file ends in it (`following` is None), if a crash or a restart follows it, or if the next event
+        continues the sequence numbers of the previous one.
+        """
         if self.torn is None:
             return
         (number, line), self.torn = self.torn, None
@@ -164,15 +169,15 @@ class _Log:
             if field is None:
                 field = self._field(name, done)
             if field is None:
-                self._too_many(name, rows, numbers)
+                self._skip_extra_field(name, rows, numbers)
             else:
                 field.add([row.get(name) for row in rows])
         for field in self.fields.values():
             field.skip(done + len(rows) - field.count)
 
     def _field(self, name: str, done: int) -> Values | Objects | Clocks | None:
-        """The column that a field which is met for the first time goes to; None where there are too many."""
-        if len(self.fields) >= MOST and name not in FIELD:
+        """Creates the column for a new field, or returns None if there are too many."""
+        if len(self.fields) >= MAX_FIELDS and name not in FIELD:
             return None
 
         def bad(row: int, value: Any) -> None:
@@ -191,13 +196,13 @@ class _Log:
         self.fields[name] = field
         return field
 
-    def _too_many(self, name: str, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
+    def _skip_extra_field(self, name: str, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
         for row, number in zip(rows, numbers, strict=True):
             if row.get(name) is not None:
-                self.rejects.add(number, f"more than {MOST} different fields", quote(row[name]), name)
+                self.rejects.add(number, f"more than {MAX_FIELDS} different fields", quote(row[name]), name)
 
     def trace(self) -> Trace:
-        """All events as a trace."""
+        """Builds the trace."""
         metadata, at = self.metadata, str(self.path)
         columns: dict[str, AnyColumn] = {}
         clocks: Clocks | None = None
@@ -216,7 +221,7 @@ class _Log:
             columns |= {"vclock": column} if processes else {}
         if metadata.typed:
             columns = {name: columns[name] for name in metadata.columns if name in columns} | columns
-        added = self._place(columns)
+        added = self._locations(columns)
         trace = assemble(
             columns | added,
             at=at,
@@ -231,22 +236,22 @@ class _Log:
             trace = replace(trace, columns={k: column for k, column in trace.columns.items() if k not in added})
         return trace if metadata.closed else as_log(trace)
 
-    def _place(self, columns: dict[str, AnyColumn]) -> dict[str, AnyColumn]:
-        """`source` and `line` of every event, where the events do not bring their own."""
+    def _locations(self, columns: dict[str, AnyColumn]) -> dict[str, AnyColumn]:
+        """Returns `source` and `line` columns, unless the events have their own."""
         if "source" in columns or "line" in columns:
             return {}
         return {"source": constant(self.path.name, len(self.lines)), "line": Column(np.array(self.lines, np.int64))}
 
 
 def _absent(want: Want, rows: int) -> Values | Objects:
-    """A field that no event has."""
-    field = Objects(want, _fine) if isinstance(want, dict) else Values(want, _fine)
+    """Returns a field that no event has."""
+    field = Objects(want, _ignore) if isinstance(want, dict) else Values(want, _ignore)
     field.skip(rows)
     return field
 
 
-def _fine(row: int, value: Any) -> None:
-    """Nothing is bad where nothing is."""
+def _ignore(row: int, value: Any) -> None:
+    """Does nothing, since an absent field has no bad values."""
 
 
 def _type(name: str) -> str | None:
@@ -256,8 +261,8 @@ def _type(name: str) -> str | None:
     return field.type.value
 
 
-def _declares(row: dict[str, Any]) -> bool:
-    """Whether a line speaks of the run, and is no event."""
+def _is_header(row: dict[str, Any]) -> bool:
+    """Whether a line is a header and not an event."""
     return "kind" not in row and any(key.startswith(DECLARES) for key in row)
 
 
@@ -277,8 +282,8 @@ def _object(line: bytes) -> dict[str, Any] | None:
     return row if isinstance(row, dict) else None
 
 
-def _parsed(lines: list[bytes]) -> list[Any]:
-    """The lines' values, None where a line is no JSON."""
+def _parse_lines(lines: list[bytes]) -> list[Any]:
+    """Parses lines of JSON. An invalid line gives None."""
     if any(map(LARGE.search, lines)):
         return [_object(line) for line in lines]
     try:

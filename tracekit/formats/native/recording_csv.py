@@ -1,6 +1,6 @@
-"""CSV with the schema's column names: what ``convert -o run.csv`` writes, and anybody's spreadsheet can.
+"""CSV with the schema's column names, as written by ``convert -o run.csv`` or by a spreadsheet.
 
-A cell without quotes and without text is no value. Vector clocks, lists and transactions are JSON text.
+An empty cell without quotes is absent. Vector clocks, lists and transactions are JSON.
 """
 
 from __future__ import annotations
@@ -29,13 +29,13 @@ from tracekit.vocabulary import domain_fields
 
 NAME = "tracekit-csv"
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
-SHORT = "the row has not as many cells as the header"
-WHOLE = r"^-?(0|[1-9][0-9]{0,18})$"
+WRONG_WIDTH = "the row has not as many cells as the header"
+INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
 NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the first line names the required columns, and the second, if there is one, has a known kind."""
+    """Whether the header has the required columns, and the first row, if any, has a known kind."""
     lines = head.decode("utf-8", "replace").removeprefix("\ufeff").split("\n", 2)
     try:
         names, *rest = csv.reader(lines[:2])
@@ -49,14 +49,14 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The one execution in the file. O(bytes).
+    """Reads the file's execution. O(bytes).
 
-    Types that the schema or a domain does not give are found from all cells of a column: numbers, truth values,
-    lists in JSON, else text.
+    If neither the schema nor a domain gives a column's type, it is inferred from all cells: numbers, booleans, JSON
+    lists, or else strings.
 
     Raises
     ------
-    TracekitError: TK201 where there is no such table, TK106 lists as vector clocks whose components nothing names.
+    TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of list clocks.
     """
     data = read_bytes(path)
     rejects = Rejects(path.name)
@@ -70,7 +70,7 @@ def read(path: Path) -> list[Trace]:
 
         if name == "vclock":
             clocks = Clocks(bad)
-            clocks.add(_parsed(cells, bad))
+            clocks.add(_parse_cells(cells, bad))
         else:
             columns[name] = _column(name, cells, bad)
     processes: list[str] = []
@@ -87,7 +87,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray[np.int64]]:
-    """All cells as text, and the line of each row."""
+    """Returns all cells as strings, and the line number of each row."""
     bad: list[tuple[int, str]] = []
 
     def handle(row: pyarrow.csv.InvalidRow) -> str:
@@ -117,13 +117,13 @@ def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray
     for number, text in bad:
         if number is not None and 2 <= number <= len(lines) + 1:
             kept[number - 2] = False
-            rejects.add(int(lines[number - 2]), SHORT, text)
+            rejects.add(int(lines[number - 2]), WRONG_WIDTH, text)
     lines = lines[kept]
     return table, lines if len(lines) == len(table) else np.arange(2, len(table) + 2)
 
 
 def _lines(data: bytes) -> NDArray[np.int64]:
-    """The line on which each row after the header begins; blank lines are no rows."""
+    """Returns the line on which each row after the header starts. Blank lines are not rows."""
     text = np.frombuffer(data, np.uint8)
     feeds = offsets_of(b"\n", data)
     outside = np.cumsum(text == 34)[feeds] % 2 == 0 if len(feeds) else np.zeros(0, np.bool_)
@@ -139,22 +139,22 @@ def _column(name: str, cells: pa.ChunkedArray, bad: Any) -> AnyColumn:
     field = FIELD.get(name) or domain_fields().get(name)
     if name == "txn":
         transactions = Objects(TRANSACTION, bad)
-        transactions.add(_parsed(cells, bad))
+        transactions.add(_parse_cells(cells, bad))
         return transactions.column()
     if field is not None and field.type is Type.TEXT:
         return from_arrow(cells)
     if field is None or field.type is Type.TEXT_OR_INT:
-        return _inferred(cells, only_integers=field is not None)
+        return _infer_column(cells, only_integers=field is not None)
     values = Values(field.type.value, bad)
-    values.add(_parsed(cells, bad))
+    values.add(_parse_cells(cells, bad))
     return values.column()
 
 
-def _inferred(cells: pa.ChunkedArray, only_integers: bool) -> AnyColumn:
-    """Integers where all cells are; else, unless those only, other numbers, truth values or lists; else text."""
+def _infer_column(cells: pa.ChunkedArray, only_integers: bool) -> AnyColumn:
+    """Tries integers, then floats, booleans and lists unless `only_integers`, and falls back to strings."""
     if cells.null_count == len(cells):
         return from_arrow(cells)
-    kinds = [(WHOLE, pa.int64())]
+    kinds = [(INTEGER, pa.int64())]
     if not only_integers:
         kinds += [(NUMBER, pa.float64()), ("^(true|false)$", pa.bool_())]
     for expression, kind in kinds:
@@ -162,18 +162,18 @@ def _inferred(cells: pa.ChunkedArray, only_integers: bool) -> AnyColumn:
             try:
                 return from_arrow(cells.cast(kind))
             except pa.ArrowException:
-                continue  # a number beyond 64 bits
+                continue  # a number does not fit in 64 bits
     if not only_integers and pc.all(pc.match_substring_regex(cells, r"^\[.*\]$")).as_py():
         wrong: list[int] = []
         values = Values(None, lambda row, value: wrong.append(row))
-        values.add(_parsed(cells, lambda row, value: wrong.append(row)))
+        values.add(_parse_cells(cells, lambda row, value: wrong.append(row)))
         if not wrong and isinstance(column := values.column(), ListColumn):
             return column
     return from_arrow(cells)
 
 
-def _parsed(cells: pa.ChunkedArray, bad: Any) -> list[Any]:
-    """Cells as JSON, None where they are empty; fractions that JSON has no number for as text."""
+def _parse_cells(cells: pa.ChunkedArray, bad: Any) -> list[Any]:
+    """Parses cells as JSON. Empty cells give None, and NaN and infinities give strings."""
     parsed: list[Any] = []
     for row, text in enumerate(cells.to_pylist()):
         try:

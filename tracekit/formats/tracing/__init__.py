@@ -1,1 +1,1 @@
-"""Distributed tracing: a file for each format; `spans` and `span_table` turn their spans into events."""
+"""Distributed tracing. Each format has a module; `spans` turns spans into events, and `span_table` turns them back."""

@@ -1,4 +1,4 @@
-"""What spans say beside their times: names and values, each name a column of its own."""
+"""The attributes of spans. Each name becomes a column."""
 
 from __future__ import annotations
 
@@ -14,49 +14,49 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import vocabularies
 
-FEWEST, MOST, CELLS = 64, 1000, 1 << 26
-"""The most frequent attributes become columns: as many as fit into CELLS, for each costs some bytes at every event."""
+MIN_COLUMNS, MAX_COLUMNS, MAX_CELLS = 64, 1000, 1 << 26
+"""Every column costs a few bytes per event, so only the most frequent attributes that fit `MAX_CELLS` are kept."""
 PREFIX = "span.attribute."
 TYPES = (pa.int64(), pa.float64(), pa.bool_(), pa.string())
 
 
 class Attributes:
-    """Gathers attributes by name."""
+    """Collects attributes by name."""
 
     def __init__(self) -> None:
         self.waiting: dict[str, tuple[list[int], list[Any]]] = {}
-        self.found: dict[str, tuple[list[NDArray[np.int64]], list[pa.Array]]] = {}
+        self.packed: dict[str, tuple[list[NDArray[np.int64]], list[pa.Array]]] = {}
         self.inferred: tuple[str, ...] = ()
 
     def add(self, name: str, spans: list[int], values: list[Any]) -> None:
-        """Values of one attribute, and the spans that have them."""
+        """Adds values of one attribute, with the spans that have them."""
         known = self.waiting.setdefault(name, ([], []))
         known[0].extend(spans)
         known[1].extend(values)
 
     def add_array(self, name: str, spans: NDArray[np.int64], values: pa.Array) -> None:
-        """As `add`, for values that are packed already."""
-        at, arrays = self.found.setdefault(name, ([], []))
+        """Does what `add` does for values that are already an Arrow array."""
+        at, arrays = self.packed.setdefault(name, ([], []))
         at.append(spans)
         arrays.append(values)
 
     def pack(self) -> None:
-        """What was added takes less room from now on."""
+        """Converts the added values to Arrow, which takes less memory."""
         for name, (spans, values) in self.waiting.items():
             self.add_array(name, np.array(spans, np.int64), _array(values))
         self.waiting = {}
 
     def columns(self, place: NDArray[np.int64], events: int) -> dict[str, AnyColumn]:
-        """The columns of a trace. place: the event of each span; -1: none."""
-        frequent = sorted(self.found, key=lambda name: (-sum(map(len, self.found[name][0])), name))
-        kept = min(max(CELLS // max(events, 1), FEWEST), MOST)
+        """Returns the columns for a trace. `place` gives each span's event, or -1."""
+        frequent = sorted(self.packed, key=lambda name: (-sum(map(len, self.packed[name][0])), name))
+        kept = min(max(MAX_CELLS // max(events, 1), MIN_COLUMNS), MAX_COLUMNS)
         if len(frequent) > kept:
             rest = count(len(frequent) - kept, "rarer one")
             self.inferred = (f"the {kept} most frequent attributes of spans are kept, {rest} left out",)
         return {column_name(name): self._column(name, place, events) for name in sorted(frequent[:kept])}
 
     def _column(self, name: str, place: NDArray[np.int64], events: int) -> AnyColumn:
-        at, arrays = self.found[name]
+        at, arrays = self.packed[name]
         types = {array.type for array in arrays}
         if len(types) > 1:
             arrays = [array.cast(pa.string()) for array in arrays]
@@ -71,15 +71,17 @@ class Attributes:
 
 
 def column_name(name: str) -> str:
-    """An attribute's own name, unless it means something else to tracekit: a column of the schema, a field of a
-    protocol, or what a message says, which must not change on its way."""
+    """Returns an attribute's name, with a prefix if tracekit would give it a meaning.
+
+    That is so for columns of the schema, fields of protocols, and message fields, which must not change in transit.
+    """
     domain, _, rest = name.partition(".")
     taken = name in FIELD or domain in vocabularies() or rest.startswith("message_")
     return PREFIX + name if taken or not rest else name
 
 
 def _array(values: list[Any]) -> pa.Array:
-    """Scalars of one type; else text, JSON where a value was none."""
+    """Returns an array of scalars if all have one type. Otherwise values become strings, as JSON where necessary."""
     try:
         array = pa.array(values)
         if array.type in TYPES:

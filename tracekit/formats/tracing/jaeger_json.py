@@ -1,6 +1,6 @@
-"""Jaeger's JSON, as its page and its API give it: traces with their spans, and the processes that recorded them.
+"""Jaeger's JSON, from its UI or its API: traces with their spans and the processes that recorded them.
 
-`jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.go. Times are microseconds.
+See `jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.go. Times are in microseconds.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ INSTANCE = ("service.instance.id", "hostname", "host.name", "ip")
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file begins with traces in Jaeger's spelling."""
+    """Whether the file starts with Jaeger's field names."""
     start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:4096]
     return start.startswith(b"{") and b'"data"' in start and b'"traceID"' in start
 
 
 def read(path: Path) -> list[Trace]:
-    """All traces of the file as one execution. O(bytes).
+    """Reads all traces in the file as one execution. O(bytes).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where there is no span.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
-    owners: defaultdict[tuple[int, str], int] = defaultdict(count().__next__)  # by run, the processes that are named
+    owners: defaultdict[tuple[int, str], int] = defaultdict(count().__next__)  # numbers each (run, process id)
     places_of_run: dict[int, dict[str, int]] = {}
 
     def document(value: Any, line: int) -> None:
@@ -59,7 +59,7 @@ def read(path: Path) -> list[Trace]:
             _add(spans, records, owners)
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
-    spans.settle(np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64))
+    spans.resolve_places(np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64))
     return [spans.trace(path, "Jaeger")]
 
 
@@ -72,8 +72,8 @@ def _process(process: Any) -> tuple[str, str]:
 
 def _tags(value: dict[str, Any]) -> dict[str, Any]:
     tags = value.get("tags")
-    found = [tag for tag in tags if isinstance(tag, dict)] if isinstance(tags, list) else []
-    return {str(tag.get("key")): tag.get("value") for tag in found}
+    objects = [tag for tag in tags if isinstance(tag, dict)] if isinstance(tags, list) else []
+    return {str(tag.get("key")): tag.get("value") for tag in objects}
 
 
 def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], int]) -> None:

@@ -1,4 +1,4 @@
-"""JSON documents whose records lie in long arrays, read block by block: one of a gigabyte is never held whole."""
+"""Streams the records in long JSON arrays block by block, so that a gigabyte document is never in memory at once."""
 
 from __future__ import annotations
 
@@ -25,9 +25,8 @@ from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 
 BLOCK, BATCH = 1 << 22, 1 << 16
-"""Bytes that are read at a time; that are parsed at a time: what fits into the processor's cache is parsed five times
-as fast."""
-CUT, NO_JSON = "the document is cut off", "not JSON"
+"""Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast."""
+TRUNCATED, NOT_JSON = "the document is cut off", "not JSON"
 STRINGS = re.compile(rb'"(?:[^"\\]|\\.)*"?', re.DOTALL)
 CLOSING = {b"{": b"}", b"[": b"]"}
 
@@ -36,13 +35,13 @@ T = TypeVar("T", bound=Sized)
 
 @immutable
 class Batch(Generic[T]):
-    """Some records, in their order.
+    """Consecutive records.
 
     Attributes
     ----------
     values: the parsed objects.
-    run: int64, shape (n,): the number of the run that each lies in; it stands in its place in the document.
-    line: int64, shape (n,): the line that each begins in, from 1.
+    run: int64, shape (n,): the run of adjacent records that each belongs to. Its number replaces it in the document.
+    line: int64, shape (n,): the line on which each record starts, counted from 1.
     """
 
     values: T
@@ -57,16 +56,18 @@ def read_records(
     path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects, block: int = BLOCK,
     *, may_be_unclosed: bool = False,
 ) -> Iterator[Records]:  # fmt: skip
-    """The objects in all arrays named `key`, in batches; with "" those in arrays that lie in no object.
+    """Yields batches of the objects in all arrays named `key`, and skips what is invalid or truncated. O(bytes).
 
-    document: called with each document when it has ended, and with its line; in the place of the records it has the
-        numbers of their runs: ``{"spans": [0, 1]}``.
-
-    What is no JSON, or is cut off, is rejected. O(bytes).
+    Parameters
+    ----------
+    key: an empty key selects the arrays that are not inside an object.
+    document: called at the end of each document with its value and line. The records in it are replaced by the numbers
+        of their runs: ``{"spans": [0, 1]}``.
+    may_be_unclosed: a document that lacks its end is not reported.
 
     Raises
     ------
-    TracekitError: TK101 no such file, TK202 broken gzip.
+    TracekitError: TK101 if the file cannot be read, TK202 if its gzip data are damaged.
     """
     return read_batches(path, key, document, rejects, loads, BATCH, block, may_be_unclosed=may_be_unclosed)
 
@@ -75,25 +76,28 @@ def read_batches(
     path: Path, key: str, document: Callable[[Any, int], object], rejects: Rejects,
     parse: Callable[[bytes], T | None], batch: int, block: int = BLOCK, *, may_be_unclosed: bool = False,
 ) -> Iterator[Batch[T]]:  # fmt: skip
-    """As `read_records`. parse: takes an array of records, of about `batch` bytes; None: it is no JSON."""
+    """Does what `read_records` does with a custom parser.
+
+    parse: gets a JSON array of about `batch` bytes, and returns None if it is invalid.
+    """
     reader = _Reader(key.encode(), document, rejects, may_be_unclosed)
     with closing(open_stream(path)) as stream:
         text, size = read_block(stream, block, path), block
         reader.by_line = _is_by_line(text)
         while text:
             rest = reader.take(text)
-            yield from reader.parsed(parse, batch)
-            size = max(block, 2 * len(rest))  # a huge record is not looked at again and again
+            yield from reader.parse_waiting(parse, batch)
+            size = max(block, 2 * len(rest))  # doubling avoids rescanning a huge record many times
             more = read_block(stream, size, path)
             if not more:
                 reader.end(rest)
                 break
             text = rest + more
-    yield from reader.parsed(parse, batch, last=True)
+    yield from reader.parse_waiting(parse, batch, last=True)
 
 
 class _Reader:
-    """Takes text and keeps what is not done with: the records that are not parsed, and the document around them."""
+    """Consumes text, and keeps the unparsed records and the document around them."""
 
     def __init__(
         self, key: bytes, document: Callable[[Any, int], object], rejects: Rejects, may_be_unclosed: bool
@@ -109,16 +113,16 @@ class _Reader:
         self.waiting: list[tuple[bytes, int, NDArray[np.int64]]] = []
 
     def take(self, text: bytes) -> bytes:
-        """Reads on; what has to be read again with the next text."""
-        # Room for the worst case costs nothing: memory that is never written is never mapped.
+        """Scans more text, and returns the tail that must be scanned again with the next block."""
+        # Allocating for the worst case is free, because pages that are never written are never mapped.
         runs, lines = np.empty((len(text) + 2, 3), np.int64), np.empty(len(text) // 2 + 1, np.int64)
         self.state[PLACE] = 0
         kernel = kernels("json_records", work=len(text)).record_runs
-        found = kernel(
+        run_count = kernel(
             np.frombuffer(text, np.uint8), self.key, int(self.by_line), BATCH, self.state, runs, lines
         )  # fmt: skip
         done = records = 0
-        for start, end, held in runs[:found].tolist():
+        for start, end, held in runs[:run_count].tolist():
             self.around += text[done:start]
             done = end
             if held in (DOCUMENT, TORN):
@@ -134,75 +138,77 @@ class _Reader:
         return text[rest:]
 
     def _close(self, torn: bool = False) -> None:
-        """The document ends here; torn: in the middle of it."""
+        """Ends the current document. `torn` means that it is incomplete."""
         text, line, safe = bytes(self.around), self.line, self.safe
         self.line += text.count(b"\n")
         self.around.clear()
         self.safe = 0
-        if self.by_line:  # lines before it are no documents
+        if self.by_line:  # earlier lines are not part of the document
             start = text.rstrip().rfind(b"\n") + 1
             before, text, safe = text[:start], text[start:], safe - start
             for number, noise in numbered_lines(before, first=line):
                 if noise.strip():
-                    self.rejects.add(number, NO_JSON, noise[:SHOWN].decode("utf-8", "replace"))
+                    self.rejects.add(number, NOT_JSON, noise[:SHOWN].decode("utf-8", "replace"))
             line += before.count(b"\n")
         shown = text.strip()[:SHOWN].decode("utf-8", "replace")
         if torn and shown:
             if shown[0] not in "{[":
-                self.rejects.add(line, NO_JSON, shown)
+                self.rejects.add(line, NOT_JSON, shown)
             elif not self.may_be_unclosed:
-                self.rejects.add(line, CUT, shown)
-            text = _completed(text[: max(safe, 0)])
+                self.rejects.add(line, TRUNCATED, shown)
+            text = _close_brackets(text[: max(safe, 0)])
         if text.strip():
             value = loads(text)
             if value is None:
-                self.rejects.add(line, NO_JSON, shown)
+                self.rejects.add(line, NOT_JSON, shown)
             else:
                 self.document(value, line)
 
     def end(self, rest: bytes) -> None:
-        """No text follows."""
+        """Handles the end of the file."""
         self.around += rest
         if self.around.strip():
             self._close(torn=True)
 
-    def parsed(self, parse: Callable[[bytes], T | None], batch: int, last: bool = False) -> Iterator[Batch[T]]:
-        """The runs that were waiting, as many at a time as make a batch; last: those as well that make none."""
+    def parse_waiting(self, parse: Callable[[bytes], T | None], batch: int, last: bool = False) -> Iterator[Batch[T]]:
+        """Parses the waiting runs in full batches. With `last`, also parses the remainder."""
         first, size = 0, 0
         for k, (piece, _, _) in enumerate(self.waiting, 1):
             size += len(piece)
             if size >= batch or (last and k == len(self.waiting)):
-                yield self._parsed(self.waiting[first:k], parse)
+                yield self._parse_runs(self.waiting[first:k], parse)
                 first, size = k, 0
         self.waiting = self.waiting[first:]
 
-    def _parsed(self, runs: list[tuple[bytes, int, NDArray[np.int64]]], parse: Callable[[bytes], T | None]) -> Batch[T]:
-        """The records of some runs; those that are no JSON are left out."""
+    def _parse_runs(
+        self, runs: list[tuple[bytes, int, NDArray[np.int64]]], parse: Callable[[bytes], T | None]
+    ) -> Batch[T]:
+        """Parses the records of some runs, and skips the invalid ones."""
         line = np.concatenate([lines for _, _, lines in runs])
         run = np.repeat([number for _, number, _ in runs], [len(lines) for _, _, lines in runs])
         values = parse(b"[%b]" % b",".join([piece for piece, _, _ in runs]))
         if values is None or len(values) != len(run):
-            texts = [text for piece, _, lines in runs for text in _one_by_one(piece, len(lines))]
+            texts = [text for piece, _, lines in runs for text in _split_records(piece, len(lines))]
             good = np.array([text is not None for text in texts], np.bool_)
-            self.rejects.add_many(line[~good].tolist(), NO_JSON, lambda k: "")
+            self.rejects.add_many(line[~good].tolist(), NOT_JSON, lambda k: "")
             values, run, line = parse(b"[%b]" % b",".join(filter(None, texts))), run[good], line[good]
             assert values is not None, "each record is JSON"
         return Batch(values, run, line)
 
 
-def _one_by_one(piece: bytes, records: int) -> list[bytes | None]:
-    """The text of each record of a run; None for those that are no JSON, or for all where their ends are unclear."""
+def _split_records(piece: bytes, records: int) -> list[bytes | None]:
+    """Splits a run into records. An invalid record is None, and all are if their boundaries are unclear."""
     count = piece.count(b"}")
     runs, lines, state = np.empty((2 * count + 2, 3), np.int64), np.empty(count + 1, np.int64), np.zeros(6, np.int64)
     text = b"[" + piece + b"]"
     kernel = kernels("json_records", work=len(text)).record_runs
-    found = kernel(np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines)
-    texts = [as_utf8(text[start:end]) for start, end, held in runs[:found].tolist() if held > 0]
+    run_count = kernel(np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines)
+    texts = [as_utf8(text[start:end]) for start, end, held in runs[:run_count].tolist() if held > 0]
     return [text if loads(b"[%b]" % text) else None for text in texts] if len(texts) == records else [None] * records
 
 
 def loads(text: bytes) -> Any:
-    """The value; None where it is no JSON."""
+    """Parses JSON, or returns None if it is invalid."""
     try:
         return orjson.loads(text)
     except orjson.JSONDecodeError:
@@ -210,8 +216,8 @@ def loads(text: bytes) -> Any:
         return loads(decoded) if decoded != text else None
 
 
-def _completed(text: bytes) -> bytes:
-    """A document that is cut off behind a record, with all that is open closed."""
+def _close_brackets(text: bytes) -> bytes:
+    """Closes the open brackets of a document that is cut off after a record."""
     brackets = re.findall(rb"[\[\]{}]", STRINGS.sub(b"", text))
     opened: list[bytes] = []
     for bracket in brackets:
@@ -223,6 +229,6 @@ def _completed(text: bytes) -> bytes:
 
 
 def _is_by_line(text: bytes) -> bool:
-    """Whether each line is a document: the first one is, or is none because it is no JSON at all."""
+    """Whether each line is a document, judged by the first line being a whole document or not JSON at all."""
     first, _, rest = text.lstrip().partition(b"\n")
     return bool(rest.strip()) and (first[:1] not in (b"{", b"[") or loads(first) is not None)

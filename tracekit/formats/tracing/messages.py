@@ -1,4 +1,4 @@
-"""Many messages of one type, in protobuf or as JSON, read a field at a time. No message becomes a Python object."""
+"""Reads many protobuf or JSON messages of one type, a field at a time, without creating an object per message."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tracekit.trace.columns import numbers_of
 
 
 class Field(NamedTuple):
-    """Its name in JSON and its number in protobuf; of an enumeration, the names of the values."""
+    """A field's name in JSON and its number in protobuf. For an enumeration, `values` has the numbers by name."""
 
     name: str
     number: int
@@ -29,7 +29,7 @@ class Field(NamedTuple):
 
 
 class ProtobufMessages:
-    """Messages that protobuf's library has checked. Columns have a row for each, null where the field is absent."""
+    """Messages that the protobuf library has validated. A column has a row per message, null if it is absent."""
 
     def __init__(self, data: bytes, starts: Int64, stops: Int64) -> None:
         self.data, self.starts, self.stops = data, starts, stops
@@ -44,22 +44,22 @@ class ProtobufMessages:
         return self.table[OWNER][rows], self.table[START][rows], self.table[STOP][rows]
 
     def children(self, field: Field) -> tuple[Int64, ProtobufMessages]:
-        """Which message owns each one in a single or repeated field, and these."""
+        """Returns the messages in a single or repeated field, and the index of each one's owner."""
         owners, starts, stops = self._find(field)
         return owners, ProtobufMessages(self.data, starts, stops)
 
     def texts(self, field: Field) -> pa.Array:
-        """A field of text."""
+        """Returns a string field."""
         owners, starts, stops = self._find(field)
         return spread(_slices(self.data, starts, stops), owners, len(self))
 
     def integers(self, field: Field) -> pa.Array:
-        """A field of numbers."""
+        """Returns an integer field."""
         owners, values, _ = self._find(field)
         return spread(pa.array(values), owners, len(self))
 
     def ids(self, field: Field) -> pa.Array:
-        """A field of bytes, in hexadecimal."""
+        """Returns a bytes field in hexadecimal."""
         owners, starts, stops = self._find(field)
         digits, sizes = binascii.hexlify(_slices(self.data, starts, stops).buffers()[2]), 2 * (stops - starts)
         ends = np.cumsum(sizes)
@@ -67,7 +67,7 @@ class ProtobufMessages:
 
 
 class JsonMessages:
-    """As `ProtobufMessages`, for JSON objects: some values (`rows`) in the table of all fields of a text."""
+    """The same interface for JSON objects. They are the given `rows` of a table of all fields in the text."""
 
     def __init__(self, data: bytes, table: Int64, rows: Int64) -> None:
         self.data, self.table, self.bytes = data, table, np.frombuffer(data, np.uint8)
@@ -77,30 +77,34 @@ class JsonMessages:
 
     @classmethod
     def parse(cls, text: bytes) -> JsonMessages | None:
-        """The elements of an array; None where its structure is broken. O(bytes)."""
+        """Returns the elements of an array, or None if its structure is broken. O(bytes)."""
         text = as_utf8(text)
-        # Room for the worst case costs nothing: memory that is never written is never mapped.
+        # Allocating for the worst case is free, because pages that are never written are never mapped.
         table = np.empty((4, len(text)), np.int64)
-        found = kernels("fields", work=len(text)).json_fields(text, table, np.empty(len(text), np.int64))
-        return None if found < 0 else cls(text, table[:, :found], np.flatnonzero(table[OWNER, :found] < 0)[1:])
+        field_count = kernels("fields", work=len(text)).json_fields(text, table, np.empty(len(text), np.int64))
+        return (
+            None
+            if field_count < 0
+            else cls(text, table[:, :field_count], np.flatnonzero(table[OWNER, :field_count] < 0)[1:])
+        )
 
     def __len__(self) -> int:
         return len(self.starts)
 
     def _find(self, field: Field, first: bytes) -> tuple[Int64, Int64]:
-        """Owners and rows of the field's values that begin with one of some characters."""
+        """Returns the owners and rows of the field's values that start with one of the characters in `first`."""
         rows = np.flatnonzero(self.table[KEY] == name_hash(field.name.encode(), 0, len(field.name)))
         owners, wanted = self.place[self.table[OWNER][rows]], isin(np.arange(256), list(first))
         fits = (owners >= 0) & wanted[self.bytes[self.table[START][rows]]]
         return owners[fits].astype(np.int64), rows[fits]
 
     def children(self, field: Field) -> tuple[Int64, JsonMessages]:
-        """Which object owns each one in a field, or in its array, and these."""
+        """Returns the objects in a field or in its array, and the index of each one's owner."""
         owners, rows = self._find(field, b"{")
         return owners, JsonMessages(self.data, self.table, rows)
 
     def texts(self, field: Field) -> pa.Array:
-        """Strings, and numbers as they are written."""
+        """Returns strings, and numbers as they are written."""
         owners, rows = self._find(field, b'"-0123456789')
         quoted = self.bytes[self.table[START][rows]] == ord('"')
         texts = _slices(self.data, self.table[START][rows] + quoted, self.table[STOP][rows] - quoted)
@@ -111,7 +115,7 @@ class JsonMessages:
         return spread(texts, owners, len(self))
 
     def integers(self, field: Field) -> pa.Array:
-        """Numbers, also in quotes or by their names; null for anything else."""
+        """Returns numbers, which may be quoted or given by name. Anything else is null."""
         texts = self.texts(field)
         if not field.values:
             with suppress(pa.ArrowInvalid):
@@ -121,7 +125,7 @@ class JsonMessages:
         return pa.array(numbers, pa.int64()).take(coded.indices)
 
     def ids(self, field: Field) -> pa.Array:
-        """Ids in hexadecimal. Those in base64 have 8 or 16 bytes, so they end in padding."""
+        """Returns ids in hexadecimal. Ids have 8 or 16 bytes, so those in base64 can be recognised by their padding."""
         texts = self.texts(field)
         if not numbers_of(pc.ends_with(texts, "=").fill_null(False)).any():
             return texts
@@ -132,14 +136,14 @@ Messages = ProtobufMessages | JsonMessages
 
 
 def spread(values: pa.Array, owners: Int64, size: int) -> pa.Array:
-    """A row for each of `size` owners, with its last value; null where it has none."""
+    """Returns the last value of each of `size` owners, or null if it has none."""
     place = np.full(size, -1)
     place[owners] = np.arange(len(owners))
     return values if len(owners) == size and (place >= 0).all() else values.take(pa.array(place, mask=place < 0))
 
 
 def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
-    """Ascending stretches of the data: they and the gaps between them are the strings of one array."""
+    """Returns ascending ranges of the data as strings. They and the gaps between them form one array."""
     offsets = np.append(np.stack([starts, stops], axis=1), len(data)).astype(np.int32)
     every = pa.StringArray.from_buffers(len(offsets) - 1, pa.py_buffer(offsets), pa.py_buffer(data))
     return every.take(np.arange(0, len(every), 2))

@@ -1,6 +1,6 @@
-"""What OpenTelemetry's spans mean, in either encoding.
+"""The meaning of OpenTelemetry's spans, in either encoding.
 
-`opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ ATTRIBUTES, LINKS, STATUS = Field("attributes", 9), Field("links", 13), Field("s
 MESSAGE, CODE = Field("message", 2), Field("code", 3, {"STATUS_CODE_OK": 1, "STATUS_CODE_ERROR": 2})
 KEY, VALUE, STRING, INTEGER = Field("key", 1), Field("value", 2), Field("stringValue", 1), Field("intValue", 3)
 INSTANCE = ("service.instance.id", "k8s.pod.name", "container.id", "host.name")
-"""Attributes of a resource that tell instances of a service apart; the first that is there."""
+"""The resource attributes that tell instances of a service apart. The first one present is used."""
 BATCH = 1 << 21
-"""Bytes of spans that are decoded at a time."""
+"""Bytes of spans decoded at once."""
 
 
 def service_of(named: Mapping[str, str]) -> tuple[str, str]:
-    """The service and its instance, from the attributes of a resource."""
+    """Returns the service and its instance from the attributes of a resource."""
     instance = next((named[name] for name in INSTANCE if name in named), "")
     return named.get("service.name", ""), instance
 
 
 def add_spans(spans: Spans, batch: Messages, place: Int64, line: Int64, decode: Callable[[bytes], Any]) -> None:
-    """Adds messages of the type Span. decode: the plain value of an AnyValue, for the rarer types of attributes."""
+    """Adds Span messages. `decode` converts an AnyValue to Python, and is used for the rarer types of attribute."""
     _add_attributes(spans, batch, decode)
     owners, links = batch.children(LINKS)
     linked = zip((spans.count + owners).tolist(), links.ids(TRACE).to_pylist(), links.ids(ID).to_pylist(), strict=True)

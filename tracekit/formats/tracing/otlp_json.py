@@ -1,8 +1,8 @@
-"""OpenTelemetry's spans as OTLP/JSON: what the collector's file exporter writes, a request a line, or one document.
+"""OpenTelemetry's spans as OTLP/JSON: one request per line, as the collector's file exporter writes, or one document.
 
-`opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "JSON Protobuf
-Encoding": ids are hexadecimal, enumerations numbers and long integers text. Writers that use protobuf's own mapping
-have base64 and names instead; Tempo calls ``resourceSpans`` ``batches``.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "JSON
+Protobuf Encoding": ids are hexadecimal, enumerations are numbers, and long integers are strings. Writers that use
+protobuf's own JSON mapping have base64 and names instead. Tempo writes ``batches`` for ``resourceSpans``.
 """
 
 from __future__ import annotations
@@ -29,22 +29,22 @@ EXAMPLE = (
 )
 RESOURCES = ("resourceSpans", "batches", "resource_spans")
 SCOPES = ("scopeSpans", "instrumentationLibrarySpans", "scope_spans")
-DEEPEST = 32
-"""Levels of an attribute's value that are read."""
+MAX_DEPTH = 32
+"""An attribute's value is read to this depth."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file begins with OTLP's outermost names."""
+    """Whether the file starts with one of OTLP's top-level names."""
     start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:4096]
     return start.startswith(b"{") and any(f'"{name}"'.encode() in start for name in RESOURCES)
 
 
 def read(path: Path) -> list[Trace]:
-    """All requests in the file as one execution. O(bytes).
+    """Reads all requests in the file as one execution. O(bytes).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where there is no span.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
     place_of_run: dict[int, int] = {}
@@ -63,7 +63,7 @@ def read(path: Path) -> list[Trace]:
             runs = max(runs, int(records.run.max(initial=-1)) + 1)
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
-    spans.settle(np.array([place_of_run.get(k, -1) for k in range(runs)], np.int64))
+    spans.resolve_places(np.array([place_of_run.get(k, -1) for k in range(runs)], np.int64))
     return [spans.trace(path, "OpenTelemetry")]
 
 
@@ -77,14 +77,14 @@ def _numbers(value: Any) -> list[int]:
 
 def _resources(document: Any) -> Iterable[dict[str, Any]]:
     if isinstance(document, dict):
-        document = document.get("trace", document)  # as Tempo's second API answers
+        document = document.get("trace", document)  # version 2 of Tempo's API adds this wrapper
     if isinstance(document, dict):
         for name in RESOURCES:
             yield from _objects(document.get(name))
 
 
 def _process(resource: Any) -> tuple[str, str]:
-    """The service that a resource is of, and which instance."""
+    """Returns a resource's service and instance."""
     named = {}
     for attribute in _objects(resource.get("attributes")) if isinstance(resource, dict) else ():
         named[str(attribute.get("key"))] = str(value_of(attribute.get("value")))
@@ -92,8 +92,8 @@ def _process(resource: Any) -> tuple[str, str]:
 
 
 def value_of(value: Any, depth: int = 0) -> Any:
-    """OTLP's AnyValue as a plain one: ``{"intValue": "42"}`` is 42."""
-    if not isinstance(value, dict) or not value or depth > DEEPEST:
+    """Converts OTLP's AnyValue to Python: ``{"intValue": "42"}`` gives 42."""
+    if not isinstance(value, dict) or not value or depth > MAX_DEPTH:
         return None
     kind, inner = next(iter(value.items()))
     kind = kind.replace("_value", "Value")

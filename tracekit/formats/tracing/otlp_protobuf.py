@@ -1,8 +1,10 @@
-"""OpenTelemetry's spans as protobuf: export requests one after the other, as they are sent over HTTP, or each behind
-its length in four bytes, as the collector's file exporter writes them.
+"""OpenTelemetry's spans as protobuf export requests.
 
-`opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto. Its classes parse
-only whole messages. So the outer messages are walked here, and a file of any size is parsed piece by piece.
+The requests are either concatenated as they were sent over HTTP, or each prefixed with a four-byte length, as the
+collector's file exporter writes them.
+
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, trace/v1/trace.proto. Its classes
+parse only whole messages, so this module walks the outer messages itself, and parses a file of any size in pieces.
 """
 
 from __future__ import annotations
@@ -30,9 +32,9 @@ if TYPE_CHECKING:
 NAME = "otlp-protobuf"
 EXAMPLE = "the body of a POST to /v1/traces"
 RESOURCE_SPANS, RESOURCE, SCOPE_SPANS, SPANS = 1, 1, 2, 2
-"""Numbers of fields: of a request; of its ResourceSpans (two); of their ScopeSpans."""
-PIECE, LARGEST = 1 << 20, 1 << 28
-"""Bytes of spans that are parsed at once; of a single span, above which its length is taken for damage."""
+"""Field numbers: one of a request, two of ResourceSpans, and one of ScopeSpans."""
+PIECE, MAX_SPAN = 1 << 20, 1 << 28
+"""Bytes of spans parsed at once, and the size above which a single span's length is considered damaged."""
 _REQUEST = re.compile(rb"(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]", re.DOTALL)
 _IDS = re.compile(rb"\n\x10.{16}\x12\x08|\x12\x08.{8}\n\x10", re.DOTALL)
 
@@ -43,11 +45,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """All requests in the file as one execution. What is damaged is set aside, with its byte offset. O(bytes).
+    """Reads all requests in the file as one execution, and skips damaged parts, noting their offsets. O(bytes).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where there is no span.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
     with closing(open_stream(path)) as stream, collector_paused():
@@ -57,18 +59,18 @@ def read(path: Path) -> list[Trace]:
     return [spans.trace(path, "OpenTelemetry")]
 
 
-class _Broken(Exception):
-    """The place of the next field is unknown, so nothing more can be read."""
+class _Damaged(Exception):
+    """The position of the next field is unknown, so nothing more can be read."""
 
 
 class _Reader:
-    """Walks through requests, resources and scopes, and gathers their spans."""
+    """Walks through requests, resources and scopes, and collects their spans."""
 
     def __init__(self, stream: IO[bytes], path: Path, spans: Spans) -> None:
         self.stream, self.path, self.spans = stream, path, spans
         self.offset = 0
-        self.places: list[int] = []  # of each resource, which may be written after its spans
-        self.waiting = bytearray()  # scopes one after the other, which is one scope with all their spans
+        self.places: list[int] = []  # one per resource, which may be written after its spans
+        self.waiting = bytearray()  # concatenated scopes parse as one scope with all their spans
         self.owners: list[int] = []
 
     def read(self) -> None:
@@ -81,10 +83,10 @@ class _Reader:
                 for number, size in self._fields(int.from_bytes(first + self._take(3))):
                     if number == RESOURCE_SPANS:
                         self._resource(size)
-        except _Broken:
+        except _Damaged:
             self.spans.rejects.add(self.offset, "the file is cut off or damaged from this byte on")
         self._flush()
-        self.spans.settle(np.array(self.places, np.int64))
+        self.spans.resolve_places(np.array(self.places, np.int64))
 
     def _resource(self, length: int) -> None:
         from opentelemetry.proto.resource.v1.resource_pb2 import Resource
@@ -105,18 +107,18 @@ class _Reader:
                         self._gather(ScopeSpans(spans=self._parse(Span, part)))
 
     def _fields(self, length: int) -> Iterator[tuple[int, int]]:
-        """Number and size of each field of a message; what the caller does not read of it is skipped."""
+        """Yields the number and size of each field of a message, and skips whatever the caller does not read."""
         end = self.offset + length
         while self.offset < end:
             tag, size = self._varint(), self._varint()
             after = self.offset + size
-            if tag & 7 != 2 or after > end:  # all fields of the outer messages have a length
-                raise _Broken
+            if tag & 7 != 2 or after > end:  # all fields of the outer messages are length-delimited
+                raise _Damaged
             yield tag >> 3, size
             self._take(after - self.offset)
 
     def _parse(self, message: Any, size: int) -> list[Any]:
-        """The next message; none where it is damaged."""
+        """Returns a list with the next message, or an empty list if it is damaged."""
         from google.protobuf.message import DecodeError
 
         try:
@@ -132,16 +134,16 @@ class _Reader:
             number |= (byte & 0x7F) << shift
             if byte < 0x80:
                 return number
-        raise _Broken
+        raise _Damaged
 
     def _take(self, size: int) -> bytes:
-        if size > LARGEST or len(data := read_block(self.stream, size, self.path)) < size:
-            raise _Broken
+        if size > MAX_SPAN or len(data := read_block(self.stream, size, self.path)) < size:
+            raise _Damaged
         self.offset += size
         return data
 
     def _gather(self, scope: ScopeSpans) -> None:
-        scope.DiscardUnknownFields()  # what the library writes anew has only fields of the right types
+        scope.DiscardUnknownFields()  # after this, serializing writes only fields of the right types
         self.waiting += scope.SerializeToString()
         self.owners += [len(self.places) - 1] * len(scope.spans)
         if len(self.waiting) >= BATCH:
@@ -158,7 +160,7 @@ class _Reader:
 
 
 def _value(value: AnyValue) -> Any:
-    """The plain value, the same as in OTLP/JSON."""
+    """Converts an AnyValue to Python, with the same result as for OTLP/JSON."""
     kind = value.WhichOneof("value")
     if kind == "array_value":
         return [_value(entry) for entry in value.array_value.values]

@@ -1,6 +1,6 @@
-"""The JSON of Chrome's and Perfetto's trace viewers: threads are processes, slices are spans, flows are messages.
+"""The JSON of Chrome's and Perfetto's trace viewers. Threads become processes, slices spans, and flows messages.
 
-"Trace Event Format", Chromium project. Times are microseconds of one clock.
+See "Trace Event Format", Chromium project. Times are in microseconds, on one clock.
 """
 
 from __future__ import annotations
@@ -45,9 +45,9 @@ PHASES = {
     "X": (SLICE,), "B": (BEGIN,), "E": (END,), "s": (OUT,), "t": (IN, OUT), "f": (IN,),
     **dict.fromkeys("iIRbne", (INSTANT,)),
 }  # fmt: skip
-"""What each phase stands for. Asynchronous slices (b, n, e) may move between threads: their parts are instants."""
+"""The entries for each phase. Asynchronous slices (b, n, e) may change threads, so their parts become instants."""
 VERBS = {"b": "begins ", "e": "ends "}
-NEVER = 1 << 62
+OPEN_END = 1 << 62
 ENTRY = np.dtype([(name, np.int64) for name in ("what", "thread", "time", "end", "name", "flow", "line")])
 _START = re.compile(rb"(?:\xef\xbb\xbf)?\s*([\[{])")
 _PHASE = re.compile(rb'"ph"\s*:\s*"\w"')
@@ -60,11 +60,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The file as one execution. O(n log n).
+    """Reads the file as one execution. O(n log n).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where there is no event.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no event.
     """
     with open_stream(path) as stream:
         head = read_block(stream, 4096, path)
@@ -80,7 +80,7 @@ def read(path: Path) -> list[Trace]:
 
 
 class _Log:
-    """Gathers trace events as numbers."""
+    """Collects trace events as numeric entries."""
 
     def __init__(self, rejects: Rejects) -> None:
         self.rejects = rejects
@@ -88,7 +88,7 @@ class _Log:
         self.threads: defaultdict[tuple[Any, Any], int] = defaultdict(numbers().__next__)
         self.names: defaultdict[str, int] = defaultdict(numbers().__next__)
         self.flows: defaultdict[tuple[Any, ...], int] = defaultdict(numbers().__next__)
-        self.labels: dict[Any, str] = {}  # by pid, and by pid and tid
+        self.labels: dict[Any, str] = {}  # keyed by pid, or by (pid, tid)
         self.skipped = 0
 
     def add(self, records: Records) -> None:
@@ -107,9 +107,9 @@ class _Log:
         if phase not in PHASES:
             self.skipped += phase != "M"
             return []
-        time, took = _nanoseconds(event["ts"]), _nanoseconds(event.get("dur", -1))
-        # Flows attach only to slices, so writers draw an instant as the shortest slice there is.
-        parts = (INSTANT,) if phase == "X" and 0 <= took <= 1 else PHASES[phase]
+        time, length = _nanoseconds(event["ts"]), _nanoseconds(event.get("dur", -1))
+        # Flows attach only to slices, so writers draw an instant as the shortest possible slice.
+        parts = (INSTANT,) if phase == "X" and 0 <= length <= 1 else PHASES[phase]
         flow = -1
         if phase in "stf":
             scoped = event.get("id2") or {"global": event["id"]}
@@ -118,11 +118,11 @@ class _Log:
         elif "bind_id" in event:
             flow = self.flows[event["bind_id"],]
             parts += (IN,) * bool(event.get("flow_in")) + (OUT,) * bool(event.get("flow_out"))
-        label, end = self.names[VERBS.get(phase, "") + name], time + took if took >= 0 else NEVER
+        label, end = self.names[VERBS.get(phase, "") + name], time + length if length >= 0 else OPEN_END
         return [(what, self.threads[where], time, end, label, flow, line) for what in parts]
 
     def processes(self) -> list[str]:
-        """A name for each thread: ``Browser/IO``; with its numbers where two would be the same."""
+        """Names each thread, as in ``Browser/IO``. Threads that would share a name get their ids appended."""
         names, users = [], defaultdict[str, int](int)
         for pid, tid in self.threads:
             process, thread = self.labels.get(pid) or str(pid), self.labels.get((pid, tid)) or str(tid)
@@ -136,14 +136,14 @@ class _Log:
 
 def _nanoseconds(microseconds: Any) -> int:
     time = scale(microseconds if type(microseconds) is int else float(microseconds), "us")
-    if abs(time) >= NEVER // 2:
+    if abs(time) >= OPEN_END // 2:
         raise OverflowError
     return time
 
 
 @immutable
 class _Slices:
-    """Slices (`ENTRY`), each after the one that encloses it, which is its parent (-1: none)."""
+    """Slices as `ENTRY` records. Each comes after its parent, the slice that encloses it (-1 if none does)."""
 
     entries: Any
     parent: Int64
@@ -155,7 +155,7 @@ class _Slices:
         halves = halves[order_by(halves["thread"], halves["time"])]
         opens, close = halves["what"] == BEGIN, np.full(len(halves), -1)
         loops.brackets(halves["thread"].copy(), opens, close, np.empty_like(close))
-        halves["end"] = np.where(close >= 0, halves["time"][close], NEVER)
+        halves["end"] = np.where(close >= 0, halves["time"][close], OPEN_END)
         slices = np.concatenate([entries[entries["what"] == SLICE], halves[opens]])
         slices = slices[order_by(slices["thread"], slices["time"], -slices["end"])]
         parent = np.empty(len(slices), np.int64)
@@ -164,21 +164,22 @@ class _Slices:
 
 
 def _events(entries: Any, slices: _Slices) -> tuple[Any, Int64]:
-    """All events (`ENTRY`) in the order of time, and the slice that each begins or ends (-1: none)."""
+    """Returns all events as `ENTRY` records in time order, and the slice that each starts or ends, or -1."""
     points, begins = entries[entries["what"] >= INSTANT], slices.entries.copy()
-    ended = np.flatnonzero(begins["end"] < NEVER)[::-1]  # inner slices end first
+    ended = np.flatnonzero(begins["end"] < OPEN_END)[::-1]  # inner slices end first
     ends = begins[ended]
-    # At one moment: slices end, slices begin, a thread's other events follow as they are written, empty slices end.
+    # At equal times, slices end, then slices start, then a thread's other events follow in file order, and empty slices
+    # end last.
     written = ordinals(combined(factorize(points["time"])[1], points["thread"]), points["line"])
-    turn = np.concatenate([np.full(len(begins), -1), np.where(ends["end"] > ends["time"], -2, NEVER), written])
+    tie_break = np.concatenate([np.full(len(begins), -1), np.where(ends["end"] > ends["time"], -2, OPEN_END), written])
     begins["what"], ends["what"], ends["time"] = BEGIN, END, ends["end"]
     events = np.concatenate([begins, ends, points])
-    order = order_by(events["time"], turn, events["what"])
+    order = order_by(events["time"], tie_break, events["what"])
     return events[order], np.concatenate([np.arange(len(begins)), ended, np.full(len(points), -1)])[order]
 
 
 def _flows(events: Any) -> tuple[Int64, Int64]:
-    """Rows of sends and their receives. Ids are used again, so a flow comes from the last start with its id."""
+    """Returns the rows of sends and receives. Ids are reused, so a flow comes from the latest start with its id."""
     rows = np.flatnonzero(events["what"] >= OUT)
     rows = rows[order_by(events["flow"][rows])]
     out, flow = events["what"][rows] == OUT, events["flow"][rows]

@@ -1,4 +1,4 @@
-"""Several files of one traced system. A call's two ends may lie in different files, so messages are found anew."""
+"""Merges several files of one traced system. A call's two ends may be in different files, so messages are rematched."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import SetAsides, Trace
 
 DIGITS = {"trace": 32, "id": 16, "parent": 16}
-"""Jaeger and Zipkin leave out leading zeros of ids that OTLP writes."""
+"""The lengths of ids. Jaeger and Zipkin omit the leading zeros that OTLP writes."""
 
 
 def merge_traced(traces: Sequence[Trace], always: bool = True) -> list[Trace]:
-    """The traces, with all files of spans merged into one, and all logs with traceparents into another. O(n log n).
+    """Merges all files of spans into one trace, and all logs with traceparents into another. O(n log n).
 
-    always: else only where some request appears in two of the files.
+    always: if false, merge only if some request appears in two of the files.
     """
-    found = list(traces)
+    merged = list(traces)
     for belongs, merge in ((_only_spans, _merge_spans), (traceparent.is_log, traceparent.merge)):
-        some = [trace for trace in found if "span.trace" in trace and belongs(trace)]
+        some = [trace for trace in merged if "span.trace" in trace and belongs(trace)]
         if len(some) > 1 and (always or _share_requests(some)):
-            found = [merge(some), *(trace for trace in found if trace not in some)]
-    return found
+            merged = [merge(some), *(trace for trace in merged if trace not in some)]
+    return merged
 
 
 def _only_spans(trace: Trace) -> bool:
@@ -45,7 +45,7 @@ def _share_requests(traces: Sequence[Trace]) -> bool:
 
 
 def _requests(trace: Trace) -> pa.Array:
-    """The distinct trace ids that a file has, or links to."""
+    """Returns the distinct trace ids that a file contains or links to."""
     columns = (trace.get(name) for name in ("span.trace", "span.links"))
     texts = pa.chunked_array([c.texts for c in columns if c is not None and c.texts is not None], pa.string())
     ids = pc.replace_substring_regex(pc.list_flatten(pc.split_pattern(texts, " ")), "-.*", "")

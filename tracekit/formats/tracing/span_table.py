@@ -1,4 +1,4 @@
-"""The spans of a trace as a table again, one row each: to merge files, to export them, or for a mapping to read."""
+"""Turns a trace's spans back into a table with one row each, for merging, exporting, or reading with a mapping."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ AT_END = ("span.status", "span.error", "span.duration_ns")
 
 
 def cells(trace: Trace, name: str, rows: Int64, kind: pa.DataType | None = None) -> pa.Array:
-    """A column at some rows, perhaps cast to a type; null for row -1, and where the trace has no such column."""
+    """Returns a column's values at some rows, optionally cast. Row -1 and a missing column give null."""
     column = trace.get(name)
     if column is None:
         return pa.nulls(len(rows), kind or pa.string())
@@ -30,11 +30,11 @@ def cells(trace: Trace, name: str, rows: Int64, kind: pa.DataType | None = None)
 
 
 class SpanTable:
-    """Each column is made when it is asked for.
+    """The spans of a trace. Each column is built on demand.
 
     Attributes
     ----------
-    starts, ends: int64, shape (n,): the rows of each span's events; ends: -1 where none is recorded.
+    starts, ends: int64, shape (n,): the rows of each span's events. An end that is not recorded is -1.
     """
 
     def __init__(self, trace: Trace) -> None:
@@ -45,30 +45,30 @@ class SpanTable:
         return len(self.starts)
 
     def text(self, name: str) -> pa.Array:
-        """A field of the vocabulary, or another column of the trace, as text."""
+        """Returns a field of the vocabulary, or another column of the trace, as strings."""
         return cells(self.trace, name, self.ends if name in AT_END else self.starts, pa.string())
 
     def times(self) -> tuple[pa.Array, pa.Array]:
-        """Starts and ends in ns."""
+        """Returns the starts and ends in ns."""
         start, end = (cells(self.trace, "time_ns", rows, pa.int64()) for rows in (self.starts, self.ends))
         return start, end
 
     def lines(self) -> Int64:
-        """Where each stands in its file; -1 in a file without lines."""
+        """Returns each span's line, or -1 if the file has no lines."""
         return numbers_of(cells(self.trace, "line", self.starts, pa.int64()).fill_null(-1))
 
     def kinds(self) -> Int64:
-        """`SpanKind` of each."""
+        """Returns each span's `SpanKind`."""
         place = pc.index_in(self.text("span.kind"), pa.array([kind.name.lower() for kind in SpanKind]))
         return numbers_of(place.fill_null(0)).astype(np.int64) + 1
 
     def failed(self) -> Int64:
-        """1 yes, 0 no, -1 not recorded."""
+        """Returns 1 for a failed span, 0 for a successful one, and -1 if the status is not recorded."""
         place = pc.index_in(self.text("span.status"), pa.array(["ok", "error"]))
         return numbers_of(place.fill_null(-1)).astype(np.int64)
 
     def links(self) -> list[tuple[int, str, str]]:
-        """Each link as its span's number, and the trace id and span id that it names."""
+        """Returns each link as the index of its span, and the trace id and span id that it points to."""
         texts = self.text("span.links")
         owners = np.flatnonzero(numbers_of(texts.is_valid())).tolist()
         return [
@@ -78,6 +78,6 @@ class SpanTable:
         ]
 
     def attributes(self) -> dict[str, pa.Array]:
-        """By the names that they were recorded with."""
+        """Returns the attributes under the names with which they were recorded."""
         names = [name for name in self.trace.columns if name not in FIELD and name not in FIELDS]
         return {name.removeprefix(PREFIX): cells(self.trace, name, self.starts) for name in names}

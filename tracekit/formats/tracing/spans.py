@@ -1,7 +1,7 @@
-"""Spans as events: where each begins and ends, and the messages between processes that they stand for.
+"""Turns spans into events: their starts and ends, and the messages between processes that they imply.
 
-A call leaves its caller where the client's span begins, and arrives where the server's does. The answer is back where
-the client's span ends, if the server's had ended by then: a server may well go on after it has answered.
+A request is sent when the client's span starts, and received when the server's span starts. The response is received
+when the client's span ends, but only if the server's had ended by then, since a server may continue after responding.
 """
 
 from __future__ import annotations
@@ -38,14 +38,14 @@ CODES = ("kind", "failed", "place", "line")
 IDS = ("trace", "id", "parent")
 START, END, SEND, RECEIVE = range(4)
 NAMES = ("span.start", "span.end", "span.send", "span.receive")
-LONGEST = 1 << 62
+MAX_TIME = 1 << 62
 UNKNOWN_SERVICE = "unknown_service"
 PACKED = 1 << 11
-"""Spans whose texts are held one by one: few enough to stay in the processor's cache."""
+"""This many spans are held as Python objects at once, few enough to stay in the processor's cache."""
 
 
 class Spans:
-    """Gathers spans, many at a time, each as one value in every list."""
+    """Collects spans in batches, as columns."""
 
     def __init__(self, rejects: Rejects) -> None:
         self.rejects = rejects
@@ -56,10 +56,10 @@ class Spans:
         self.links: list[tuple[int, str, str]] = []
         self.attributes = Attributes()
         self.places: dict[tuple[str, str], int] = {}
-        self.sources: list[pa.Array] = []  # each span's file, where they come from several
+        self.sources: list[pa.Array] = []  # each span's file, if there are several
 
     def place(self, service: str, instance: str = "") -> int:
-        """The number of a process instance."""
+        """Returns the number of a service's instance."""
         return self.places.setdefault((service or UNKNOWN_SERVICE, instance), len(self.places))
 
     def add(
@@ -77,13 +77,16 @@ class Spans:
         place: Sequence[int] | Int64,
         line: Int64,
     ) -> None:
-        """The next spans.
+        """Adds the next spans.
 
         Parameters
         ----------
-        trace, id, parent, name, error: texts, None where absent. kind: `SpanKind`.
-        start, end: ns since 1970, as numbers or texts; 0 or None where they are not known.
-        failed: 1 yes, 0 no, -1 nobody said. place: by the numbers of `place`, which may be given later. line: -1 none.
+        trace, id, parent, name, error: strings, or None if absent.
+        kind: a `SpanKind`.
+        start, end: ns since 1970, as numbers or strings. 0 and None mean unknown.
+        failed: 1 if the span failed, 0 if it succeeded, -1 if that is not recorded.
+        place: a number from the method `place`, or a provisional one that `resolve_places` translates later.
+        line: -1 if there is none.
         """
         given = (trace, id, parent, name, error, start, end, kind, failed, place, line)
         for waiting, values in zip(self.waiting.values(), given, strict=True):
@@ -93,11 +96,11 @@ class Spans:
 
     @property
     def count(self) -> int:
-        """How many were added."""
+        """The number of spans added so far."""
         return self.packed + len(self.waiting["id"])
 
     def pack(self) -> None:
-        """What was added takes less room from now on."""
+        """Converts the added spans to arrays, which take less memory."""
         waiting, self.waiting = self.waiting, {name: [] for name in self.waiting}
         numbers = {name: np.array(waiting[name], np.int64) for name in CODES}
         self.add_columns(
@@ -105,43 +108,43 @@ class Spans:
         )
 
     def add_columns(self, text: Mapping[str, pa.Array], numbers: Mapping[str, Int64]) -> None:
-        """Instead of `add`, for a reader that has columns: `TEXTS`, and `TIMES` and `CODES`."""
+        """Adds spans that are already columns. `text` has `TEXTS`, and `numbers` has `TIMES` and `CODES`."""
         for name, array in text.items():
-            if name in ("id", "parent"):  # none is written as nothing, or as zeros
+            if name in ("id", "parent"):  # a missing id is written as empty or as zeros
                 array = pc.if_else(pc.equal(pc.ascii_ltrim(array, "0"), ""), None, array)
-            # Hexadecimal ids are the same in either case.
+            # Hexadecimal ids are case-insensitive.
             self.texts[name].append(pc.ascii_lower(array) if name in IDS else array)
         for name, values in numbers.items():
-            self.numbers[name].append(np.where(values < LONGEST, values, 0))
+            self.numbers[name].append(np.where(values < MAX_TIME, values, 0))
         self.packed += len(text["id"])
         self.attributes.pack()
 
-    def settle(self, places: Int64) -> None:
-        """Says which places were meant by the numbers that were given so far; -1: nobody knows."""
+    def resolve_places(self, places: Int64) -> None:
+        """Translates the provisional place numbers given so far. -1 stands for an unknown service."""
         self.pack()
         if (places < 0).any():
             places = np.where(places < 0, self.place(""), places)
         self.numbers["place"] = [places[given] for given in self.numbers["place"]]
 
     def trace(self, path: Path, format: str) -> Trace:
-        """All of them as one execution; those without an id or a beginning are set aside. O(n log n)."""
+        """Returns all spans as one execution, and skips those without an id or a start. O(n log n)."""
         self.pack()
         ids, rows = _text(self.texts.pop("id") + self.texts.pop("parent")), np.arange(self.count)
         text = {name: _text(self.texts.pop(name)) for name in list(self.texts)}
-        text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}  # equal ids have equal codes
+        text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}  # equal ids get equal codes
         text["source"] = _text(self.sources) if self.sources else constant(path.name, self.count)
         numbers = {name: np.concatenate([np.empty(0, np.int64), *arrays]) for name, arrays in self.numbers.items()}
-        return _Reading(self, text, numbers).trace(path, format)
+        return _TraceMaker(self, text, numbers).trace(path, format)
 
 
 def no_spans(path: Path, name: str, example: str) -> TracekitError:
-    """TK201: a file without any span."""
+    """Returns error TK201 for a file without spans."""
     with path.open("rb") as file:
         return wrong_format(path, name, first_line(file.read(4096)), f"spans, as in  {example}")
 
 
 def texts(values: Sequence[Any]) -> pa.Array:
-    """Values as texts; what is none stands as it would be printed."""
+    """Converts values to strings, using `str` for other types."""
     try:
         return pa.array(values, pa.string())
     except (pa.ArrowException, TypeError, ValueError):
@@ -149,7 +152,7 @@ def texts(values: Sequence[Any]) -> pa.Array:
 
 
 def times(values: Sequence[Any]) -> Int64:
-    """Times from numbers, or from texts of them; 0 where there is none."""
+    """Converts times from numbers or numeric strings. A missing time is 0."""
     try:
         return numbers_of(pc.fill_null(pa.array(values).cast(pa.int64()), 0))
     except (pa.ArrowException, TypeError, ValueError, OverflowError):
@@ -157,7 +160,7 @@ def times(values: Sequence[Any]) -> Int64:
 
 
 def microseconds(value: Any) -> int | None:
-    """A time in microseconds as one in ns; None where it is none."""
+    """Converts microseconds to ns. A missing value gives None."""
     return scale(_time(value), "us") if isinstance(value, int | float | str) and value != "" else None
 
 
@@ -166,11 +169,11 @@ def _time(value: Any) -> int:
         number = int(value)
     except (TypeError, ValueError, OverflowError):
         return 0
-    return number if abs(number) < LONGEST else 0
+    return number if abs(number) < MAX_TIME else 0
 
 
-def _places(texts: pa.Array, among: pa.Array, otherwise: int) -> Int64:
-    """Where texts stand among others."""
+def _index_in(texts: pa.Array, among: pa.Array, otherwise: int) -> Int64:
+    """Returns the index of each string in `among`, or `otherwise`."""
     return numbers_of(pc.fill_null(pc.index_in(texts, among), otherwise)).astype(np.int64)
 
 
@@ -182,16 +185,16 @@ def _text(arrays: list[pa.Array]) -> Column:
 
 @immutable
 class _Pairs:
-    """Messages: the span that sends one, the span that takes it, and whether it is an answer."""
+    """Messages: the sending span, the receiving span, and whether the message is a response."""
 
     sender: Int64
     receiver: Int64
-    answer: Bool
+    is_response: Bool
 
 
 @immutable
 class _Rows:
-    """Events: whose span, which of `NAMES`, its kind and its message (-1: none), and who is at the other end (-1)."""
+    """Events: the span, an index into `NAMES`, the kind, the message and the peer span. The last two may be -1."""
 
     span: Int64
     what: Int64
@@ -200,13 +203,13 @@ class _Rows:
     peer: Int64
 
     def ends_of_messages(self, kind: Kind) -> Int64:
-        """The row of each message's send, or of its receive."""
+        """Returns the row of each message's send, or of its receive."""
         rows = np.flatnonzero(self.kind == kind)
         return rows[np.argsort(self.message[rows])]
 
 
-class _Reading:
-    """From gathered spans to a trace."""
+class _TraceMaker:
+    """Builds a trace from the collected spans."""
 
     def __init__(self, spans: Spans, text: dict[str, Column], numbers: dict[str, Int64]) -> None:
         self.spans, self.text, self.number = spans, text, numbers
@@ -217,11 +220,11 @@ class _Reading:
             text["trace"].values[self.kept].astype(np.int64), text["id"].values[self.kept].astype(np.int64),
             text["parent"].values[self.kept].astype(np.int64), kind[self.kept], numbers["place"][self.kept],
         )  # fmt: skip
-        self._leave_out_repeated()
+        self._drop_duplicates()
         self.start, self.end = numbers["start"][self.kept], numbers["end"][self.kept]
 
     def _usable(self) -> Int64:
-        """Spans with an id and a beginning."""
+        """Returns the spans that have an id and a start."""
         lines, rejects = self.number["line"], self.spans.rejects
         good = np.ones(self.spans.count, np.bool_)
         for mask, why in (
@@ -233,8 +236,8 @@ class _Reading:
             good &= ~mask
         return np.flatnonzero(good)
 
-    def _leave_out_repeated(self) -> None:
-        """Exporters that get no answer send spans again."""
+    def _drop_duplicates(self) -> None:
+        """Drops duplicates. An exporter that gets no response sends its spans again."""
         distinct, key = self.family.keys
         if len(distinct) == len(key):
             return
@@ -250,7 +253,7 @@ class _Reading:
     # Messages
 
     def _pairs(self) -> _Pairs:
-        """Calls and their answers; what consumers took, by their parents or links."""
+        """Finds requests, their responses, and the messages that consumers received through parents or links."""
         f, own = self.family, np.arange(len(self.family))
         called = own[f.is_remote]
         caller = f.caused_by[called]
@@ -262,24 +265,25 @@ class _Reading:
         alone = np.bincount(caller, minlength=len(f))[caller] == 1
         both_end = (self.end[caller] > 0) & (self.end[called] > 0) & (self.end[called] <= self.end[caller])
         fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
-        answered = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
-        answered &= self.number["failed"][self.kept][caller] <= 0  # who gave up got no answer
-        answered &= ~isin(called, caller[answered])  # an end is one event: it takes an answer, or gives one
-        back = np.flatnonzero(answered)
+        responded = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
+        responded &= self.number["failed"][self.kept][caller] <= 0  # a caller that gave up got no response
+        # a span's end is one event, so it cannot both receive and send a response
+        responded &= ~isin(called, caller[responded])
+        back = np.flatnonzero(responded)
         return _Pairs(
             np.concatenate([sender, called[back]]), np.concatenate([receiver, caller[back]]),
             np.arange(len(sender) + len(back)) >= len(sender),
         )  # fmt: skip
 
     def _links(self) -> tuple[Int64, Int64]:
-        """Messages that consumers name as those that they work on."""
+        """Returns the senders and receivers of the messages that links imply."""
         if not self.spans.links or not len(self.kept):
             return np.empty(0, np.int64), np.empty(0, np.int64)
         owner, trace, span = zip(*self.spans.links, strict=True)
         place = np.full(self.spans.count, -1)
         place[self.kept] = np.arange(len(self.kept))
         traces, ids = (
-            _places(pc.ascii_lower(texts(names)), self.text[column].texts, -1)
+            _index_in(pc.ascii_lower(texts(names)), self.text[column].texts, -1)
             for names, column in ((trace, "trace"), (span, "id"))
         )  # fmt: skip
         receiver, sender = place[np.array(owner, np.int64)], self.family.find(traces, ids)
@@ -289,7 +293,7 @@ class _Reading:
         return sender[carried], receiver[carried]
 
     def _link_texts(self) -> Column:
-        """A row for each span. Links are kept because their other end may be in another file."""
+        """Returns each span's links as a string. They are kept because their other end may be in another file."""
         named: dict[int, list[str]] = {}
         for owner, trace, span in self.spans.links:
             named.setdefault(owner, []).append(f"{trace}-{span}")
@@ -300,20 +304,20 @@ class _Reading:
     # Processes
 
     def _lanes(self) -> tuple[list[str], Int64]:
-        """The processes, and which one each span runs at: one for each request that a service works on at a time."""
+        """Returns the processes, and each span's process. A service gets one for each concurrent request."""
         root, _ = self.family.roots
         trees, tree = factorize(root)
         begin = np.full(len(trees), np.iinfo(np.int64).max)
         finish = np.zeros(len(trees), np.int64)
         np.minimum.at(begin, tree, self.start)
         np.maximum.at(finish, tree, np.maximum(self.start, self.end))
-        moment = np.stack([begin, finish], axis=1).ravel()
-        turn = np.stack([np.ones(len(trees)), np.where(begin == finish, 2, 0)], axis=1).ravel()
-        ends = order_by(moment, turn)
+        time = np.stack([begin, finish], axis=1).ravel()
+        tie_break = np.stack([np.ones(len(trees)), np.where(begin == finish, 2, 0)], axis=1).ravel()
+        ends = order_by(time, tie_break)
         owner, lane = self.family.place[trees], np.empty(len(trees), np.int64)
         free = np.full(len(self.spans.places), -1)
-        found = kernels("lanes", work=len(ends)).lanes(ends, owner, lane, free, np.full(len(trees), -1))
-        whose = np.empty(found, np.int64)
+        lane_count = kernels("lanes", work=len(ends)).lanes(ends, owner, lane, free, np.full(len(trees), -1))
+        whose = np.empty(lane_count, np.int64)
         whose[lane] = owner
         services = list(dict.fromkeys(service for service, _ in self.spans.places))
         code = {name: k for k, name in enumerate(services)}
@@ -329,15 +333,15 @@ class _Reading:
     # Events
 
     def _rows(self, pairs: _Pairs) -> _Rows:
-        """The events of all spans, in the order of time; at one moment ends stand before beginnings."""
+        """Returns the events of all spans in time order. At equal times, ends come before starts."""
         n, end = len(self.family), np.flatnonzero(self.end > 0)
-        asks = np.flatnonzero(~pairs.answer)
-        taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]  # the one that a span's beginning takes
+        asks = np.flatnonzero(~pairs.is_response)
+        taken = asks[np.unique(pairs.receiver[asks], return_index=True)[1]]  # the one that a span's start receives
         takes = np.zeros(n, np.bool_)
         takes[pairs.receiver[asks]] = True
         asked = asks[~takes[pairs.sender[asks]]]
-        sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]  # the one that it sends, if it takes none
-        back = np.flatnonzero(pairs.answer)
+        sent = asked[np.unique(pairs.sender[asked], return_index=True)[1]]  # the one that it sends, if it receives none
+        back = np.flatnonzero(pairs.is_response)
         kind, message, peer = np.full(2 * n, int(Kind.INTERNAL)), np.full(2 * n, -1), np.full(2 * n, -1)
         for some, at, way, other in (
             (sent, pairs.sender[sent], Kind.SEND, pairs.receiver),
@@ -362,11 +366,11 @@ class _Reading:
         _, depth = self.family.roots
         ends = rows.what == END
         time = np.where(ends, self.end[rows.span], self.start[rows.span])
-        turn = np.where(~ends, 1, np.where(self.end[rows.span] == self.start[rows.span], 2, 0))
-        return rows.what, np.where(ends, -depth[rows.span], depth[rows.span]), turn, time
+        tie_break = np.where(~ends, 1, np.where(self.end[rows.span] == self.start[rows.span], 2, 0))
+        return rows.what, np.where(ends, -depth[rows.span], depth[rows.span]), tie_break, time
 
     def trace(self, path: Path, format: str) -> Trace:
-        """The trace. Calls whose clocks contradict each other so that no order fits are no messages."""
+        """Builds the trace. Calls whose times would create a causal cycle do not become messages."""
         early = np.flatnonzero((self.end > 0) & (self.end < self.start))
         self.spans.rejects.add_many(
             self.number["line"][self.kept][early].tolist(), "the span ends before it begins", lambda k: "",
@@ -375,9 +379,9 @@ class _Reading:
         self.end[early] = 0
         pairs, (names, lane) = self._pairs(), self._lanes()
         rows = self._rows(pairs)
-        trace = self._assembled(path, format, rows, names, lane)
+        trace = self._assemble(path, format, rows, names, lane)
         sends, receives = (rows.ends_of_messages(kind) for kind in (Kind.SEND, Kind.RECEIVE))
-        backward = receives < sends  # every cycle has such a message, also where times are equal
+        backward = receives < sends  # every cycle has such a message, even if times are equal
         if not backward.any():
             return trace
         program = ProgramOrder.of(trace)
@@ -389,10 +393,10 @@ class _Reading:
         )
         both = np.concatenate([sends[dropped], receives[dropped]])
         rows.kind[both], rows.message[both], rows.peer[both] = Kind.INTERNAL, -1, -1
-        del trace, program  # so that two traces are never held at once
-        return self._assembled(path, format, rows, names, lane)
+        del trace, program  # avoid holding two traces in memory
+        return self._assemble(path, format, rows, names, lane)
 
-    def _assembled(self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64) -> Trace:
+    def _assemble(self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64) -> Trace:
         span, at = rows.span, self.kept[rows.span]
         begins, ends = rows.what == START, rows.what == END
         failed = self.number["failed"][at]
@@ -430,5 +434,5 @@ class _Reading:
 
 
 def _only(column: Column, rows: Bool) -> Column:
-    """The column without its values at other rows."""
+    """Keeps a column's values only in the given rows."""
     return replace(column, values=np.where(rows, column.values, -1), valid=column.present & rows)

@@ -1,8 +1,8 @@
-"""Any log whose lines contain a W3C ``traceparent``: plain text, logfmt, JSON Lines, access logs.
+"""Any log whose lines contain a W3C ``traceparent``: plain text, logfmt, JSON Lines or access logs.
 
-`Trace Context <https://www.w3.org/TR/trace-context/>`_, section 3.2. The header's value is made for one call, so two
-processes that log the same value have exchanged a message. Its direction is not recorded: it is assumed to run from
-the process that logged the value first.
+See `Trace Context <https://www.w3.org/TR/trace-context/>`_, section 3.2. Each call gets a new header value, so two
+processes that log the same value have exchanged a message. The direction is not recorded, so we assume that the process
+that logged the value first is the sender.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ NAME, SYSTEM = "traceparent", "W3C Trace Context"
 EXAMPLE = "2026-03-01T10:00:00.120Z service=shop calling bank 00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
 CONTEXT = r"\b(?:[0-9a-e][0-9a-f]|f[0-9a-e])-(?P<found>[0-9a-f]{32}-[0-9a-f]{16})-[0-9a-f]{2}\b"
 FIELD = r'(?:^|[\s{,])"?(?:%s)(?:"\s*:\s*|=)"?'
-"""The start of a field in JSON or logfmt."""
+"""Matches the start of a field in JSON or logfmt."""
 PROCESSES = (
     r"^(?P<found>[A-Za-z][\w.-]*[-_]\d+) +\| ",  # docker compose logs
     FIELD % r"service|service[._]name|app|process|node" + r"(?P<found>[\w./@-]+)",
@@ -50,7 +50,7 @@ TIMES = (
 )
 MESSAGE = FIELD % "msg|message" + r'"(?P<found>(?:[^"\\]|\\.)+)"'
 ARRIVAL = r"(?i)\b(?:receiv|recv|incoming|inbound|handling|consum)"
-"""A line with such a word is not a send, even if it is the first: the sender has no log, or a clock that is ahead."""
+"""A line with such a word is not a send, even if it comes first. The sender has no log, or its clock is ahead."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -59,11 +59,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """An event for each line that has a valid traceparent. O(bytes).
+    """Reads an event for each line with a valid traceparent. O(bytes).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where no line has one.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if no line has a traceparent.
     """
     data, rejects = read_bytes(path), Rejects(path.name)
     numbers, every = split_lines(strip_colours(data))
@@ -93,7 +93,7 @@ def is_log(trace: Trace) -> bool:
 
 
 def merge(traces: Sequence[Trace]) -> Trace:
-    """Several such logs as one run."""
+    """Merges several such logs into one run."""
     types = dict.fromkeys(("name", "span.trace", "span.id", "source"), pa.string())
     types |= dict.fromkeys(("time_ns", "line"), pa.int64())
     tables = [
@@ -129,7 +129,7 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
     linked = _with_messages(trace, sends, receives)
     program = ProgramOrder.of(linked)
     if len(HappensBefore.of(linked, program, match(linked, program)).unordered):
-        # A cycle would look like a violation. Only guesses about lines of the same time can make one.
+        # A cycle would look like a violation. Only guesses between lines with equal times can create one.
         later = time[sends] < time[receives]
         return _with_messages(trace, sends[later], receives[later])
     return linked
@@ -148,7 +148,7 @@ def _with_messages(trace: Trace, sends: Int64, receives: Int64) -> Trace:
 
 
 def _messages(trace: Trace, time: Int64) -> tuple[Int64, Int64]:
-    """Rows of sends and their receives: the first line with each traceparent, and the first of each other process."""
+    """Returns the rows of sends and receives. A value's first line sends to its first line at each other process."""
     rows = np.arange(len(trace))
     context = combined(text_codes(trace, "span.trace", rows), text_codes(trace, "span.id", rows))
     rows = np.unique(combined(context, trace.process.astype(np.int64)), return_index=True)[1]

@@ -1,7 +1,7 @@
-"""Zipkin's spans, version 2: a list of spans, or of traces.
+"""Zipkin's spans, version 2: a list of spans, or a list of traces.
 
-`zipkin-api <https://github.com/openzipkin/zipkin-api>`_, zipkin2-api.yaml. Times are microseconds. Client and server
-may share a call's id; then the server's half says ``shared``.
+See `zipkin-api <https://github.com/openzipkin/zipkin-api>`_, zipkin2-api.yaml. Times are in microseconds. Client and
+server may share a call's id, in which case the server's span is marked ``shared``.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """All spans of the file as one execution. O(bytes).
+    """Reads all spans in the file as one execution. O(bytes).
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where there is no span.
+    TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
     with collector_paused():

@@ -1,1 +1,1 @@
-"""What ZooKeeper's servers write: `server_log` and `txnlog` parse files, `ensemble` makes one run of them."""
+"""The files that ZooKeeper writes. `server_log` and `txnlog` parse them, and `ensemble` combines them into one run."""

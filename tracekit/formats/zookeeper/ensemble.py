@@ -1,7 +1,7 @@
-"""The files of a ZooKeeper ensemble as one run.
+"""Combines the files of a ZooKeeper ensemble into one run.
 
-Server 1 is two processes: ``zk1`` is its server log and ``zk1-data`` its disk. A transaction carries the leader's time,
-so nothing says where it belongs among the lines of another server's log.
+Each server becomes two processes: ``zk1`` for its server log and ``zk1-data`` for its disk. A transaction carries the
+leader's time, so it cannot be placed among the lines of another server's log.
 """
 
 from __future__ import annotations
@@ -17,18 +17,18 @@ from tracekit.trace.trace import Fragment, Trace
 
 SERVER, DISK = "zk{}", "zk{}-data"
 IDS = range(256)
-"""The files do not name their ensemble, so any other server may belong to it."""
+"""The files do not name their ensemble, so a server with any id may belong to it."""
 
 
 def as_fragment(trace: Trace, first: int, last: int) -> Trace:
-    """The trace, ready to be joined. first, last: the stretch that it covers, in times or in zxids."""
+    """Prepares a trace for joining. `first` and `last` give the range that it covers, as times or as zxids."""
     others = frozenset(name.format(number) for name in (SERVER, DISK) for number in IDS)
     fragment = Fragment(frozenset(trace.processes), others, (first, last), _combine)
     return replace(trace, run=replace(trace.run, system="ZooKeeper"), fragment=fragment)
 
 
 def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
-    """Rotated logs continue each other, in whatever order they were named."""
+    """Makes rotated logs continue each other, in whatever order they were given."""
     events, combined = Counter[str](), []
     latest: dict[str, tuple[int, int, str | None]] = {}
     stretches = [(trace.fragment.contents, trace) for trace in fragments if trace.fragment]

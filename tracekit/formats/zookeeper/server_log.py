@@ -20,7 +20,7 @@ NAME = "zookeeper-log"
 EXAMPLE = "2026-01-05 10:00:00,123 - INFO  [main:QuorumPeerMain@152] - Starting quorum peer, myid=1"
 ZXID = r"0x(?P<zxid>[0-7]?[0-9a-f]{1,15})"
 MESSAGES = (
-    # event, role after it, how the message begins, a pattern for its rest
+    # the event, the role after it, the start of the message, and a pattern for its rest
     ("zab.start", "looking", "Starting quorum peer", r"(?:, myid=\d+)?"),
     ("zab.look", "looking", "New election. My id", rf" = +\d+, proposed zxid={ZXID}"),
     ("zab.follow", "follower", "FOLLOWING - LEADER ELECTION TOOK", r".*"),
@@ -30,17 +30,17 @@ MESSAGES = (
     ("zab.truncate", None, "Truncating log to get in sync with the leader", rf" {ZXID}"),
 )
 LAYOUT = r"\b(?:TRACE|DEBUG|INFO|WARN|ERROR) +(?:\[.*?\] - |[\w.$]+ - )?"
-"""What stands before the message. Clients choose the paths that are logged, so a phrase counts only right after it."""
+"""Matches the prefix of a message. Clients choose the paths that get logged, so a phrase counts only right after it."""
 LOGGER = r"(?: \(org\.apache\.[\w.$]+\))?\s*"
-"""What Kafka's layout puts after the message."""
+"""Matches the suffix that Kafka's log layout adds."""
 SIGNATURE = (
     rb"(?m)^[^{\n]{0,200}?\b(?:DEBUG|INFO|WARN) .{0,300}?"
     rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
 )
 MY_ID = r"(?:myid[=:]|My id = +)(\d{1,18})"
 TIME = r"20\d\d-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d{3}"
-LONGEST = 2000
-"""Bytes of a line that are looked at."""
+MAX_LINE = 2000
+"""Only this many bytes of a line are examined."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -49,11 +49,11 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """The lines about Zab; all others are skipped. O(bytes).
+    """Reads the lines about Zab, and passes over all others. O(bytes).
 
     Raises
     ------
-    TracekitError: TK201 where the file is no server log.
+    TracekitError: TK201 if the file is not a server log.
     """
     data, rejects, builder = read_bytes(path), Rejects(path.name), TraceBuilder()
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
@@ -71,12 +71,12 @@ def read(path: Path) -> list[Trace]:
 
 
 def _rows(data: bytes, rejects: Rejects) -> Iterator[dict[str, Any]]:
-    """Few lines matter, so the text is searched for each phrase and never split."""
+    """Yields the events. Few lines matter, so the text is searched for each phrase instead of being split."""
     breaks = np.concatenate([[-1], offsets_of(b"\n", data), [len(data)]])
     for name, role, phrase, rest in MESSAGES:
-        for found in re.finditer(re.escape(phrase).encode() + b".*", data):
-            line = int(np.searchsorted(breaks, found.start()))
-            text = data[breaks[line - 1] + 1 : breaks[line]][:LONGEST].decode("utf-8", "replace")
+        for match in re.finditer(re.escape(phrase).encode() + b".*", data):
+            line = int(np.searchsorted(breaks, match.start()))
+            text = data[breaks[line - 1] + 1 : breaks[line]][:MAX_LINE].decode("utf-8", "replace")
             layout = re.search(LAYOUT, text)
             if layout is None or not text.startswith(phrase, layout.end()):
                 continue

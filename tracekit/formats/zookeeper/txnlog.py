@@ -1,7 +1,7 @@
-"""ZooKeeper's transaction log: one file ``log.ZXID``, or a server's data folder with all of them.
+"""ZooKeeper's transaction log: one file ``log.ZXID``, or a server's data folder.
 
-A file is a header of 16 bytes, records (see `tracekit.kernels.zookeeper`), and the zeros that it was preallocated with.
-Of a snapshot, only the zxid in its name is read.
+A file consists of a 16-byte header, records (see `tracekit.kernels.zookeeper`), and preallocated zeros. A snapshot
+contributes only the zxid in its name.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ WITH_PATH = {
     19: "createContainer", 20: "deleteContainer", 21: "createTTL",
 }  # fmt: skip
 OPERATIONS = WITH_PATH | {14: "multi", -10: "createSession", -11: "closeSession", -1: "error"}
-LARGEST = 1 << 24
-"""A record that claims more bytes is damaged, not torn: ZooKeeper's default limit is 1 MB."""
+MAX_RECORD = 1 << 24
+"""A record that claims to be larger is damaged, not torn. ZooKeeper's default limit is 1 MB."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -52,13 +52,13 @@ def can_read_folder(folder: Path) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """An event for each transaction and each snapshot; `line` counts the records of a file. O(bytes).
+    """Reads an event for each transaction and each snapshot. `line` is the record's number in its file. O(bytes).
 
-    A record with a wrong checksum is set aside; so is all that follows a record whose end cannot be found.
+    A record with a wrong checksum is skipped, and so is everything after a record whose end cannot be found.
 
     Raises
     ------
-    TracekitError: TK201 where a file does not begin like a transaction log.
+    TracekitError: TK201 if a file does not start like a transaction log.
     """
     logs = [file for _, file in _files(path, "log")] if path.is_dir() else [path]
     snapshots, rejects = _files(path, "snapshot"), Rejects(path.name)
@@ -74,7 +74,7 @@ def read(path: Path) -> list[Trace]:
 
 
 def _files(folder: Path, kind: str) -> list[tuple[int, Path]]:
-    """Logs or snapshots by zxid: in ``version-2``, its parent, or the parent of both `dataDir` and `dataLogDir`."""
+    """Lists logs or snapshots by zxid, in ``version-2``, its parent, or the parent of `dataDir` and `dataLogDir`."""
     files = [file for place in ("", "version-2/", "*/version-2/") for file in folder.glob(f"{place}{kind}.*")]
     names = [re.fullmatch(r"\w+\.([0-7]?[0-9a-f]{1,15})(?:\.gz|\.snappy)?", file.name) for file in files]
     return sorted((int(name[1], 16), file) for name, file in zip(names, files, strict=True) if name)
@@ -89,7 +89,7 @@ def _head(path: Path) -> bytes:
 
 
 def _server(files: Sequence[Path]) -> str:
-    """By the file ``myid``; without one, by the folder."""
+    """Names the server after its ``myid`` file, or else after its folder."""
     ids = [_head(file.absolute().parent.parent / "myid").strip() for file in files]
     folder = str(files[0].parent).removesuffix("/version-2")
     return next((DISK.format(int(text)) for text in ids if text.isdigit()), folder if folder != "." else "data")
@@ -106,7 +106,7 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     good, bad = np.flatnonzero(digests[:count] >= 0), np.flatnonzero(digests[:count] < 0)
     rejects.add_many((bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}")
     if rest := data[offsets[count] :].tobytes():
-        torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= LARGEST
+        torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= MAX_RECORD
         why = TORN if torn else "the file is damaged from this record on"
         rejects.add(count + 1, why, f"{len(rest):,} bytes from byte {offsets[count]}")
     start, end = offsets[good] + FRAME, offsets[good + 1] - 1
@@ -123,15 +123,15 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
 
 
 def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:
-    """Shape (n, size): the bytes at each offset."""
+    """Returns `size` bytes from each offset, shape (n, size)."""
     return np.lib.stride_tricks.sliding_window_view(data, size)[offsets] if len(offsets) else np.empty((0, size), "u1")
 
 
 def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) -> pa.Array:
-    """The string that each transaction begins with: four bytes of length, then UTF-8."""
+    """Returns the string at the start of each transaction, which is a four-byte length followed by UTF-8."""
     start = np.minimum(body + 4, end)
     stop = np.minimum(start + _gather(data, start - 4, 4).view(">u4")[:, 0], end)
-    # The file as one array of strings: what lies before the first path, that path, what lies before the second, ...
+    # View the file as one string array in which paths alternate with the bytes between them.
     bounds = np.append(0, np.stack([start, stop], axis=1))
     pieces = pa.Array.from_buffers(pa.large_binary(), len(bounds) - 1, [None, pa.py_buffer(bounds), pa.py_buffer(data)])
     paths = pieces.take(pa.array(np.arange(1, len(pieces), 2), mask=~has_path))
