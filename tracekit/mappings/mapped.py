@@ -1,4 +1,4 @@
-"""Any log read through a mapping: JSON Lines, CSV, or lines of text."""
+"""Applies a mapping to a JSON Lines, CSV or text log."""
 
 from __future__ import annotations
 
@@ -35,25 +35,25 @@ from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary import domain_fields
 
 TIMES = ("time_ns", "true_time_ns")
-MOMENTS = (*TIMES, "start", "end", "duration")
+TIME_TARGETS = (*TIMES, "start", "end", "duration")
 SHOWN = 6
 WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "lines that the pattern matches"}
 
 
 def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
-    """The one execution in the file, its columns as the mapping says. About 500,000 rows a second.
+    """Reads the file's execution with a mapping, at about 500,000 rows per second.
 
-    Rows without a process or a kind are set aside whole, values of a wrong type or without a translation singly.
+    A row without a process or a kind is skipped. So is a single value that has the wrong type or no translation.
 
     Raises
     ------
-    TracekitError: TK201 where no line is a row, TK203 and TK204 where the mapping is wrong or does not fit the file.
+    TracekitError: TK201 if no line is a row, TK203 or TK204 if the mapping is wrong or does not fit the file.
     """
     return [read_with(path, load_mapping(mapping_path))]
 
 
 def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Trace:
-    """As `read_mapped`, with a mapping that is loaded, and perhaps only a part of the file's contents."""
+    """Does what `read_mapped` does with a loaded mapping. `data` can replace the file's contents."""
     if mapping.layout.kind == "spans":
         return read_spans_with([path], mapping)
     with collector_paused():
@@ -72,7 +72,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
-    """As `read_mapped`, for a mapping with ``[spans]``. The files are merged first, since any may have the writes."""
+    """Reads files with a ``[spans]`` mapping. They are merged first, since any of them may have the writes."""
     from tracekit.mappings.span_rows import read_span_rows
 
     path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
@@ -91,18 +91,18 @@ def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Rejects) -> 
     if events and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
     if mapping.operation:
-        events.append(operations_as_events(reader.columns(mapping.operation), reader.steps, table, rejects))
-    every = reduce(Events.beside, events)
+        events.append(operations_as_events(reader.columns(mapping.operation), reader.resolutions, table, rejects))
+    every = reduce(Events.merge, events)
     return _trace(path, mapping, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
 
 
 def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]:
-    """What some sources make of each row of a table, by their targets."""
+    """Applies sources to a table, and returns the resulting columns by target."""
     return _Reader(table, Rejects("")).columns(sources)
 
 
 def _require(path: Path, mapping: MappingFile, source: Source, table: Table) -> None:
-    """A column that the log does not have is a mistake in the mapping, unless it says that it may be absent."""
+    """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as optional."""
     for name in source.paths:
         if source.optional or name in mapping.layout.slots or table.column(name).present.any() or name in table.names():
             continue
@@ -119,43 +119,43 @@ HINTS = {
     "send": ("send", "sent", "_out"), "receive": ("recv", "receive", "deliver", "_in"), "ok": ("ok", "success"),
     "invoke": ("invoke", "request"), "crash": ("crash",), "restart": ("restart",),
 }  # fmt: skip
-"""Parts of words that may mean a kind."""
+"""Substrings that suggest a kind."""
 
 
 def _no_kinds(path: Path, mapping: MappingFile, table: Table) -> TracekitError:
-    """No row has a kind: what the column holds, and which other column may be meant."""
+    """Returns the error for a log in which no row has a kind, with the column's values and a better candidate."""
     source = next(source for source in mapping.sources if source.target == "kind")
     name = next(source.paths, "")
-    held = words_of(table.column(name)) if name else Counter([str(source.constant)])
+    held = count_values(table.column(name)) if name else Counter([str(source.constant)])
     shown = ", ".join(f"{value} {count:,}" for value, count in held.most_common(SHOWN))
     return TracekitError(
         "TK204", f"the mapping takes `kind` from a {'column' if name else 'constant'} that holds no event kinds",
         at=at(mapping.path, source.line, source.text),
         found=f'{path.name}, "{name}" in {len(table):,} rows: {shown}; 0 rows fit', want=" ".join(KINDS),
-        help=_other_kinds(table, name),
+        help=_suggest_kind_column(table, name),
     )  # fmt: skip
 
 
-def words_of(values: Values) -> Counter[str]:
-    """How often each text occurs."""
+def count_values(values: Values) -> Counter[str]:
+    """Counts how often each value occurs."""
     counts = np.bincount(values.codes[values.present], minlength=len(values.labels))
-    found: Counter[str] = Counter()
+    totals: Counter[str] = Counter()
     for text, number in zip(values.labels, counts.tolist(), strict=True):
-        found[text] += number
-    return found
+        totals[text] += number
+    return totals
 
 
-def first_found(groups: Mapping[str, str] | None) -> str | None:
-    """What the first group found that found anything."""
+def first_capture(groups: Mapping[str, str] | None) -> str | None:
+    """Returns the first non-empty capture."""
     return next(filter(None, (groups or {}).values()), None)
 
 
-def _other_kinds(table: Table, name: str) -> str | None:
-    """The column whose words come closest to kinds, as a help."""
+def _suggest_kind_column(table: Table, name: str) -> str | None:
+    """Suggests the column whose values look most like kinds."""
     best, most, held = "", 0, Counter[str]()
     for key in table.names():
         values = table.column(key)
-        words = words_of(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
+        words = count_values(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
         hits = sum(number for word, number in words.items() if kind_like(word))
         if hits > most:
             best, most, held = key, hits, words
@@ -170,20 +170,20 @@ def _other_kinds(table: Table, name: str) -> str | None:
 
 
 def kind_like(word: str) -> str | None:
-    """The kind that a log's word may mean."""
+    """Returns the kind that a word in a log may stand for."""
     return next((kind for kind, parts in HINTS.items() if any(part in word.lower() for part in parts)), None)
 
 
 class _Reader:
-    """Takes columns from a table; what does not fit is set aside with its line."""
+    """Computes the trace's columns from a table, and records the values that do not fit as skipped."""
 
     def __init__(self, table: Table, rejects: Rejects) -> None:
         self.table, self.rejects = table, rejects
         self.assumed: list[str] = []
-        self.steps: dict[str, int] = {}  # how finely each column of times is written, in ns
+        self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
 
     def events(self, sources: Sequence[Source], *, alone: bool) -> Events:
-        """The events of a table [event]; beside others, only rows that have a process and a kind there."""
+        """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
         columns = self.columns(sources)
         rows = np.ones(len(self.table), np.bool_) if alone else columns["process"].present & columns["kind"].present
         places = np.flatnonzero(rows)
@@ -191,37 +191,37 @@ class _Reader:
         return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
     def columns(self, sources: Sequence[Source]) -> dict[str, Values]:
-        """The log's values by the columns of the trace."""
+        """Returns the log's values by column of the trace."""
         columns: dict[str, Values] = {}
         for source in sorted(sources, key=lambda source: source.carry):
             values = self.read(source)
             if source.carry:
                 before = columns.get("process") if source.target != "process" else None
-                values = self.carried(source, values, before)
+                values = self.carry_forward(source, values, before)
             columns[source.target] = columns[source.target].or_else(values) if source.target in columns else values
         return columns
 
     def read(self, source: Source) -> Values:
-        """One column's values, in the order in which the page describes the options."""
-        values = self.found(source)
+        """Computes one source, applying its options in the order in which the page on mappings lists them."""
+        values = self.select(source)
         if source.pattern is not None:
             cut = source.pattern.extract(pa.array(values.labels, pa.string())).to_pylist()
-            values = Values.of(values.codes, [first_found(groups) for groups in cut])
+            values = Values.of(values.codes, [first_capture(groups) for groups in cut])
         if source.base is not None or source.bits is not None:
-            values = self.changed(
-                source, values, lambda item: _unpacked(item, source.base or 10, source.bits), "not a number"
+            values = self.transform(
+                source, values, lambda item: _unpack(item, source.base or 10, source.bits), "not a number"
             )
         if source.values is not None:
-            values = self.translated(source, values)
+            values = self.translate(source, values)
         if source.absent is not None:
             values = values.or_else(Values.constant(source.absent, len(values)))
         for name, wanted in source.when.items():
             values = values.only(self.table.column(name).matching(wanted))
         for name, unwanted in source.unless.items():
             values = values.only(~self.table.column(name).matching(unwanted))
-        return self.converted(source, values)
+        return self.convert_type(source, values)
 
-    def found(self, source: Source) -> Values:
+    def select(self, source: Source) -> Values:
         if source.constant is not None:
             return Values.constant(source.constant, len(self.table))
         if source.members:
@@ -229,24 +229,24 @@ class _Reader:
         return reduce(Values.or_else, map(self.column, source.columns))
 
     def column(self, name: str) -> Values:
-        """A column of the log, or a text with columns in braces; a row that lacks one has no value."""
+        """Returns a column, or fills in a string with columns in braces. A row that lacks one has no value."""
         parts = braces(name)
         if len(parts) == 1 or (name in self.table.columns and self.table.columns[name].present.any()):
             return self.table.column(name)
         return Values.joined([self.table.column(p).texts() if k % 2 else p for k, p in enumerate(parts) if k % 2 or p])
 
-    def changed(self, source: Source, values: Values, change: Callable[[Any], Any], reason: str) -> Values:
-        """Each distinct value changed; one for which that raises is set aside."""
+    def transform(self, source: Source, values: Values, change: Callable[[Any], Any], reason: str) -> Values:
+        """Applies a function to each distinct value, and skips the values for which it raises."""
         items: list[Any] = []
         for item in values.items:
             try:
                 items.append(change(item))
             except (ValueError, TypeError, OverflowError, RecursionError):
                 items.append(None)
-        return self.replaced(source, values, items, reason)
+        return self.replace_values(source, values, items, reason)
 
-    def replaced(self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str) -> Values:
-        """Other distinct values; None stands for one that is set aside."""
+    def replace_values(self, source: Source, values: Values, items: list[Any] | pa.Array, reason: str) -> Values:
+        """Replaces the distinct values, and records those that become None as skipped."""
         if isinstance(items, pa.Array) and not items.null_count:
             return Values(values.codes, items)
         items = items if isinstance(items, list) else items.to_pylist()
@@ -256,22 +256,23 @@ class _Reader:
             self.rejects.add(line, reason, values.labels[values.codes[row]], source.target)
         return Values.of(values.codes, items)
 
-    def translated(self, source: Source, values: Values) -> Values:
+    def translate(self, source: Source, values: Values) -> Values:
         assert source.values is not None, "asked for only then"
-        kept = source.keep or (source.target == "kind" and source.default is None)  # an unknown kind: the whole row
+        # a row of unknown kind is skipped later, as a whole
+        kept = source.keep or (source.target == "kind" and source.default is None)
         items = [
             source.values.get(text, item if kept else source.default)
             for text, item in zip(values.labels, values.items, strict=True)
         ]
-        return self.replaced(source, values, items, f"no translation of a value of {source.target}")
+        return self.replace_values(source, values, items, f"no translation of a value of {source.target}")
 
-    def converted(self, source: Source, values: Values) -> Values:
-        """The values in the type that the trace wants."""
+    def convert_type(self, source: Source, values: Values) -> Values:
+        """Converts the values to the type that the trace requires."""
         target = source.target
-        if target in MOMENTS or source.unit != "ns":
+        if target in TIME_TARGETS or source.unit != "ns":
             step = resolution(values, source.unit) if source.constant is None else 1
-            self.steps[target] = max(step, self.steps.get(target, 1))
-            return self.replaced(source, values, nanoseconds(values, source.unit), "not a time")
+            self.resolutions[target] = max(step, self.resolutions.get(target, 1))
+            return self.replace_values(source, values, nanoseconds(values, source.unit), "not a time")
         wanted = _type(target)
         if target in ("process", "kind", "f"):
             wanted = Type.TEXT
@@ -280,13 +281,13 @@ class _Reader:
         if wanted is Type.INT and values.is_text and (numbers := integers(values.distinct)) is not None:
             return Values(values.codes, numbers)
         convert = _clock if target == "vclock" else _CONVERT[wanted]
-        return self.changed(source, values, convert, f"not of type {wanted}")
+        return self.transform(source, values, convert, f"not of type {wanted}")
 
-    def carried(self, source: Source, values: Values, process: Values | None) -> Values:
-        """Rows without a value have that of the row before, of their process.
+    def carry_forward(self, source: Source, values: Values, process: Values | None) -> Values:
+        """Fills each row without a value from the previous row of its process.
 
-        A field of a domain is a state, which may have changed unseen: it is carried only where the next row that has
-        one says the same, or none follows.
+        A domain's field is state, which may have changed unrecorded. So it is carried only if the next recorded value
+        is the same, or there is none.
         """
         of = np.zeros(len(values), np.int32) if process is None else process.codes
         order = order_by(of)
@@ -308,14 +309,14 @@ class _Reader:
 
 
 def _type(target: str) -> Type | None:
-    """The type that a column must have; None where its values decide."""
+    """Returns the type that a column must have, or None if its values decide."""
     field = FIELD.get(target) or domain_fields().get(target)
     free = field is None or field.type is Type.TEXT_OR_INT or target == "op"
     return None if free or field is None else field.type
 
 
 def _fits(wanted: Type, values: Values) -> bool:
-    """Whether the values have the type already."""
+    """Whether the values already have the type."""
     if isinstance(values.distinct, list):
         if set(map(type, values.distinct)) != {list}:
             return not values.distinct
@@ -345,8 +346,8 @@ def _boolean(value: Any) -> bool:
     return value
 
 
-def _unpacked(value: Any, base: int, bits: tuple[int, int] | None) -> int:
-    """A number from its digits, or the part of it that some of its bits are."""
+def _unpack(value: Any, base: int, bits: tuple[int, int] | None) -> int:
+    """Parses a number in a base, and extracts a range of its bits if one is given."""
     number = int(value, base) if isinstance(value, str) else _integer(value)
     return number if bits is None else (number >> bits[0]) & ((1 << (bits[1] - bits[0] + 1)) - 1)
 
@@ -365,7 +366,7 @@ _PAIR = re.compile(r"[\"']?(?<![\w.-])([\w.-]++)[\"']?\s*+[:=]\s*(\d+)")
 
 
 def _clock(value: Any) -> Any:
-    """A list or an object, also as people print them: ``(1, 0)``, ``{P1: 1, P2: 0}``."""
+    """Parses a vector clock from a list or an object, also in printed forms: ``(1, 0)``, ``{P1: 1, P2: 0}``."""
     if isinstance(value, str):
         pairs = _PAIR.findall(value)
         if re.search(r"[^\s,()<>\[\]{}]", _PAIR.sub("", value) if pairs else re.sub(r"\d", "", value)):
@@ -401,14 +402,14 @@ def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) ->
         if target != "vclock":
             columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
     if "vclock" in events.columns:
-        processes, columns["vclock"], told = _clocks(events.columns, processes, reader, rows)
-        inferred += told
+        processes, columns["vclock"], conventions = _clocks(events.columns, processes, reader, rows)
+        inferred += conventions
     if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
         columns["index"] = Column(np.arange(len(rows)))
         inferred += ("index: the order of the lines" + " (the mapping says: one recorder)" * mapping.one_recorder,)
     run = mapping.run
-    if events.wrong_ns:
-        run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.wrong_ns})
+    if events.error_ns:
+        run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})
     return assemble(
         columns, at=str(path), path=str(path), processes=processes, run=run, set_aside=reader.rejects.result(),
         inferred=inferred,
@@ -420,31 +421,35 @@ _ARROW = {Type.TEXT: pa.string(), Type.INT: pa.int64(), Type.FLOAT: pa.float64()
 
 
 def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyColumn:
-    """The column of a trace; where its type is free, numbers if all are, else text, of `value` and mixed keys JSON."""
+    """Builds a column of the trace. Without a fixed type it holds numbers if possible, and otherwise strings.
+
+    The strings are JSON for `value`, and for keys of mixed types.
+    """
     wanted = _type(target)
     if wanted is not None:
-        return _spread(values, values.distinct, _ARROW[wanted])
-    if not typed:  # CSV and text know no numbers
-        values = _read_off(values, as_json=target == "value", singly=target == "value" and not appends)
+        return _expand(values, values.distinct, _ARROW[wanted])
+    if not typed:  # CSV and text have only strings
+        values = _parse_strings(values, as_json=target == "value", singly=target == "value" and not appends)
     items = values.distinct
     if isinstance(items, pa.Array) and pa.types.is_integer(items.type):
-        return _spread(values, items, pa.int64())
+        return _expand(values, items, pa.int64())
     kinds = set(map(type, values.items))
     if target == "op":
         numbers = {text: place for place, text in enumerate(dict.fromkeys(values.labels))}
-        return _spread(values, [numbers[text] for text in values.labels], pa.int64())
+        return _expand(values, [numbers[text] for text in values.labels], pa.int64())
     if target not in FIELD and target not in domain_fields() and kinds in ({bool}, {float}, {int, float}):
-        return _spread(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
+        return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
     as_json = target == "value" or (target == "key" and kinds != {str})
     if as_json or not values.is_text:
-        return _spread(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
-    return _spread(values, values.distinct, pa.string())
+        return _expand(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
+    return _expand(values, values.distinct, pa.string())
 
 
-def _read_off(values: Values, *, as_json: bool, singly: bool) -> Values:
-    """Texts as the integers that they are, where all are; values as whatever JSON they are, where all are some.
+def _parse_strings(values: Values, *, as_json: bool, singly: bool) -> Values:
+    """Parses strings as integers if all are integers, and with `as_json` as JSON if all are valid.
 
-    singly: each value for itself, so that 5 is one value in every file and list. Pieces of appended texts are not.
+    singly: parse each value independently, so that 5 means the same in every file and list. This is wrong for the
+        pieces of appended strings.
     """
     if values.is_text and (numbers := integers(values.distinct)) is not None:
         return Values(values.codes, numbers)
@@ -458,7 +463,7 @@ def _read_off(values: Values, *, as_json: bool, singly: bool) -> Values:
 
 
 def _cell(item: Any) -> Any:
-    """The value that a cell of a table, or a list of cells, stands for."""
+    """Returns the value that a table's cell, or a list of cells, stands for."""
     if not isinstance(item, str):
         return list(map(_cell, item)) if isinstance(item, list) else item
     try:
@@ -467,8 +472,8 @@ def _cell(item: Any) -> Any:
         return item
 
 
-def _spread(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:
-    """One distinct value for each of the rows' codes."""
+def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:
+    """Builds a column by looking up each row's code in `distinct`."""
     present = values.present
     if values.unique and distinct is values.distinct:
         return Column(values.codes, None if present.all() else present, distinct)
@@ -483,9 +488,9 @@ def _spread(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
 def _clocks(
     columns: Mapping[str, Values], declared: Sequence[str], reader: _Reader, rows: NDArray[np.int64]
 ) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
-    """The processes in the order of vector components, and the clocks: lists in the declared order, or objects."""
-    hosts, found = columns["process"], columns["vclock"]
-    values = [None if code < 0 else found.items[code] for code in found.codes.tolist()]
+    """Returns the processes in component order, the clocks, and what was inferred. Clocks may be lists or objects."""
+    hosts, recorded = columns["process"], columns["vclock"]
+    values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
     if not any(isinstance(value, dict) for value in values):
         return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
     for row, value in enumerate(values):

@@ -1,6 +1,6 @@
-"""A mapping: TOML that says which column of a JSON Lines, CSV or text log is which column of a trace.
+"""Parses a mapping: a TOML file that says how the columns of a JSON Lines, CSV or text log become those of a trace.
 
-``tracekit explain mapping`` describes it (tracekit/pages/mapping.md).
+``tracekit explain mapping`` describes the language (tracekit/pages/mapping.md).
 """
 
 from __future__ import annotations
@@ -28,29 +28,30 @@ TOP = ("absent", "csv", "encoding", "event", "ignore", "one_recorder", "only", "
        "templates", "text")  # fmt: skip
 SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
                   "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
-"""What [operation] need not say of spans. An error is no proof that nothing happened, so its outcome is unknown."""
+"""The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
 ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'
 OPTIONS = (
     "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "optional",
     "pattern", "unit", "unless", "values", "when",
 )  # fmt: skip
 ORIGINS = ("column", "constant", "join", "list")
-READER = ("source", "line", "txn")
-"""Columns of a trace that no mapping fills: the reader itself does, or nothing in such a log can."""
+RESERVED = ("source", "line", "txn")
+"""The columns that a mapping cannot fill, because the reader fills them or such a log cannot express them."""
 OPERATION = ("process", "f", "key", "argument", "answer", "outcome", "start", "end", "duration", "transaction")
-"""What an operation has beside columns of a trace."""
+"""The keys that [operation] has in addition to the columns of a trace."""
 
 
 @immutable_value
 class Source:
-    """Where one column of the trace comes from; the page of mappings says what each option means.
+    """Where one column of the trace comes from. The page on mappings explains each option.
 
     Attributes
     ----------
-    line, text: of the mapping, for errors.
-    columns: of the log, or texts with columns in braces; the first that gives a row a value counts; none: `constant`.
-    members: instead, columns whose values become a list.
-    bits: the first and the last of those that count.
+    line, text: the line of the mapping, for errors.
+    columns: columns of the log, or strings with columns in braces. The first with a value in a row is used. If there
+        are none, `constant` is.
+    members: columns whose values form a list, as an alternative to `columns`.
+    bits: the first and the last bit to keep.
     """
 
     target: str
@@ -75,7 +76,7 @@ class Source:
 
     @property
     def paths(self) -> Iterator[str]:
-        """Every column of the log that it needs."""
+        """Every column of the log that this source reads."""
         for column in (*self.columns, *self.members):
             yield from braces(column)[1::2] or [column]
         yield from self.when
@@ -83,15 +84,15 @@ class Source:
 
 
 def braces(text: str) -> list[str]:
-    """``"{a}/x"`` as texts and columns in turns: ``["", "a", "/x"]``."""
+    """Splits ``"{a}/x"`` into alternating literals and column names: ``["", "a", "/x"]``."""
     return re.split(r"\{([^{}]+)\}", text)
 
 
 @immutable_value
 class Filter:
-    """Rows to keep or to leave out: whose line an expression finds something in, or whose column has some values.
+    """Selects rows to keep or to ignore, by a pattern in their line or by the value of a column.
 
-    wanted: the values, as texts; ``*``: any.
+    wanted: the values, as strings. ``*`` matches any.
     """
 
     keep: bool
@@ -102,17 +103,19 @@ class Filter:
 
 @immutable_value
 class Layout:
-    """How the log is written: ``jsonl``, ``csv``, ``text`` or ``spans``.
+    """How the log is written.
 
     Attributes
     ----------
-    pattern: of text lines; its named groups are the columns.
-    ignore_rest: text lines that are no records of events, if the pattern does not match them.
-    delimiter: of CSV; empty: the one that the first line has most of.
-    columns: of CSV without a header.
-    absent: texts that stand for no value, in CSV and text.
-    encoding: of the file; empty: UTF-8, or what its first bytes say.
-    templates: by the column whose messages they fit.
+    kind: ``jsonl``, ``csv``, ``text`` or ``spans``.
+    pattern: matches a line of text. Its named groups are the columns.
+    ignore_rest: selects the lines to ignore among those that `pattern` does not match.
+    delimiter: for CSV. If it is empty, the reader infers it.
+    columns: the names for a CSV file without a header.
+    absent: the strings that mean "no value" in CSV and text.
+    encoding: if it is empty, the file is UTF-8 or has a byte-order mark.
+    templates: by the column to which they apply.
+    keep_colours: whether ANSI colour codes stay in the lines, because a pattern refers to them.
     """
 
     kind: str
@@ -128,19 +131,19 @@ class Layout:
 
     @property
     def slots(self) -> set[str]:
-        """The columns that the templates make."""
+        """The columns that the templates create."""
         return {name for some in self.templates.values() for one in some for name in (MEANING, *one.expression.groups)}
 
 
 @immutable_value
 class MappingFile:
-    """A mapping, read and checked.
+    """A parsed and validated mapping.
 
     Attributes
     ----------
-    events: for each table [event] its sources; several for one target: the first that gives a row a value counts.
-    operation: the sources of [operation]; none: there is no such table.
-    one_recorder: the lines stand in the order of their events, also where they have times.
+    events: the sources of each [event] table. If a target has several, the first with a value in a row is used.
+    operation: the sources of [operation], or none if there is no such table.
+    one_recorder: whether line order is event order, even if the lines have times.
     """
 
     path: Path
@@ -153,7 +156,7 @@ class MappingFile:
 
     @property
     def sources(self) -> tuple[Source, ...]:
-        """All of them."""
+        """The sources of all tables."""
         return tuple(source for table in (*self.events, self.operation) for source in table)
 
 
@@ -162,8 +165,7 @@ def load_mapping(path: Path) -> MappingFile:
 
     Raises
     ------
-    TracekitError: TK101 no such file; TK203 a regular expression that cannot be used; TK204 whatever else is wrong,
-        with its line.
+    TracekitError: TK101 if the file cannot be read, TK203 for an unusable pattern, TK204 for any other mistake.
     """
     try:
         text = path.read_text("utf-8-sig")
@@ -175,7 +177,7 @@ def load_mapping(path: Path) -> MappingFile:
 
 
 def parse_mapping(text: str, path: Path) -> MappingFile:
-    """A mapping from its text; `path` is what errors name. Raises TracekitError as `load_mapping`."""
+    """Parses a mapping's text. `path` is used in errors. Raises TracekitError like `load_mapping`."""
     try:
         as_json = json.dumps(tomllib.loads(text), default=str)
     except ValueError as error:
@@ -190,12 +192,12 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
 
 
 def at(path: Path, line: int, text: str) -> str:
-    """The place of an error."""
+    """Formats the location of an error."""
     return f"{path}, line {line}:  {text}" if line else str(path)
 
 
 class _Parser:
-    """Turns the tables of one file into a mapping; what is wrong is told with its line."""
+    """Turns the tables of one file into a mapping, and reports each mistake with its line."""
 
     def __init__(self, path: Path, lines: list[str]) -> None:
         self.path, self.lines = path, lines
@@ -206,7 +208,7 @@ class _Parser:
         return compile_pattern(text, at, unnamed=unnamed)
 
     def place(self, key: str) -> tuple[int, str]:
-        """The line on which a key is given a value, and what stands there; 0 where that is not found."""
+        """Returns the number and the text of the line that defines a key. The number is 0 if it is not found."""
         for number, line in enumerate(self.lines, 1):
             if re.match(rf'\s*"?{re.escape(key)}"?\s*=|\s*\[+\s*"?{re.escape(key)}"?\s*\]', line):
                 return number, line.strip()
@@ -215,7 +217,7 @@ class _Parser:
     def at(self, key: str) -> str:
         return at(self.path, *self.place(key))
 
-    def wrong(self, key: str, found: Any, want: str) -> TracekitError:
+    def invalid(self, key: str, found: Any, want: str) -> TracekitError:
         return TracekitError(
             "TK204", f"`{key}` in the mapping cannot be used", at=self.at(key), found=repr(found)[:120], want=want
         )
@@ -236,14 +238,14 @@ class _Parser:
         run, operation = raw.get("run", {}), raw.get("operation")
         for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
             if not isinstance(table, dict):
-                raise self.wrong(name, table, f"a table, [{name}]")
+                raise self.invalid(name, table, f"a table, [{name}]")
         for table in tables:
             self.require(table, "event", *REQUIRED)
         if operation is not None:
             operation = SPAN_OPERATION | operation if "spans" in raw else operation
             self.require(operation, "operation", "f")
             if "end" not in operation and not {"start", "duration"} <= operation.keys():
-                raise self.wrong("operation", sorted(operation), "end, or start and duration")
+                raise self.invalid("operation", sorted(operation), "end, or start and duration")
             if not {"process", "start", "duration", "transaction"} & operation.keys():
                 operation.setdefault("unsure", {"process": ONE_CLIENT})
             operation.setdefault("process", "@file")
@@ -251,7 +253,7 @@ class _Parser:
         processes = self.texts("processes", run.pop("processes", []))
         one = raw.get("one_recorder", False)
         if not isinstance(one, bool):
-            raise self.wrong("one_recorder", one, "true or false")
+            raise self.invalid("one_recorder", one, "true or false")
         layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
@@ -259,13 +261,13 @@ class _Parser:
         )  # fmt: skip
 
     def questions(self, sort: str, tables: list[dict[str, Any]]) -> list[str]:
-        """Takes the open questions of a draft out of its tables; each with its place."""
-        found = []
+        """Removes a draft's open questions from its tables, and returns them with their locations."""
+        questions = []
         for entries in (table.pop(sort, {}) for table in tables):
             if not isinstance(entries, dict):
-                raise self.wrong(sort, entries, f'{sort}.key = "a question"')
-            found += [f"{self.path.name} ({sort}.{target}): {text}" for target, text in entries.items()]
-        return found
+                raise self.invalid(sort, entries, f'{sort}.key = "a question"')
+            questions += [f"{self.path.name} ({sort}.{target}): {text}" for target, text in entries.items()]
+        return questions
 
     def require(self, table: dict[str, Any], name: str, *required: str) -> None:
         for target in required:
@@ -277,17 +279,17 @@ class _Parser:
                 )  # fmt: skip
 
     def texts(self, key: str, value: Any) -> tuple[str, ...]:
-        found = value if isinstance(value, list) else [value]
-        if not all(isinstance(entry, str) for entry in found):
-            raise self.wrong(key, value, "a text or a list of texts")
-        return tuple(found)
+        entries = value if isinstance(value, list) else [value]
+        if not all(isinstance(entry, str) for entry in entries):
+            raise self.invalid(key, value, "a text or a list of texts")
+        return tuple(entries)
 
     def layout(self, raw: Mapping[str, Any]) -> Layout:
         encoding = raw.get("encoding", "")
         try:
             codecs.lookup(encoding or "utf-8")
         except (LookupError, TypeError, ValueError):
-            raise self.wrong("encoding", encoding, "the name of an encoding: latin-1, utf-16, cp1252") from None
+            raise self.invalid("encoding", encoding, "the name of an encoding: latin-1, utf-16, cp1252") from None
         shared: dict[str, Any] = {
             "absent": frozenset(self.texts("absent", raw.get("absent", []))), "encoding": encoding,
             "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
@@ -295,56 +297,56 @@ class _Parser:
         }  # fmt: skip
         if "spans" in raw:
             if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
-                raise self.wrong("spans", raw["spans"], "an empty table; above it, only and ignore name columns")
+                raise self.invalid("spans", raw["spans"], "an empty table; above it, only and ignore name columns")
             return Layout("spans", **shared)
         text, csv = raw.get("text"), raw.get("csv")
         if text is not None:
             if not isinstance(text, dict) or not isinstance(text.get("pattern"), str):
-                raise self.wrong("text", text, "[text] with a pattern")
+                raise self.invalid("text", text, "[text] with a pattern")
             pattern = self.pattern(text["pattern"], self.at("pattern"))
             if not pattern.groups:
-                raise self.wrong("pattern", text["pattern"], "named groups, (?<name>...): they are the columns")
+                raise self.invalid("pattern", text["pattern"], "named groups, (?<name>...): they are the columns")
             ignore = text.get("ignore")
             if not isinstance(ignore, str | None):
-                raise self.wrong("ignore", ignore, "a regular expression")
+                raise self.invalid("ignore", ignore, "a regular expression")
             rest = None if ignore is None else self.pattern(ignore, self.at("ignore"))
             return Layout("text", pattern=pattern, ignore_rest=rest, **shared)
         if csv is None:
             return Layout("jsonl", **shared)
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
         if not isinstance(delimiter, str) or len(delimiter) > 1 or delimiter in ("\r", "\n", '"'):
-            raise self.wrong("csv", csv, "[csv], perhaps with a delimiter of one character and columns")
+            raise self.invalid("csv", csv, "[csv], perhaps with a delimiter of one character and columns")
         return Layout("csv", delimiter=delimiter, columns=self.texts("columns", csv.get("columns", [])), **shared)
 
     def templates(self, raw: Any) -> dict[str, tuple[Template, ...]]:
         tables = raw.values() if isinstance(raw, dict) else [None]
         if not all(isinstance(table, dict) and set(map(type, table.values())) <= {str} for table in tables):
-            raise self.wrong("templates", raw, '[templates.COLUMN] with lines such as "won term {term}" = "leader"')
+            raise self.invalid("templates", raw, '[templates.COLUMN] with lines such as "won term {term}" = "leader"')
         return {
             column: tuple(compile_template(text, meaning, self.at(text)) for text, meaning in table.items())
             for column, table in raw.items()
         }
 
     def words(self, key: str, value: Any) -> tuple[str, ...]:
-        """Values of a column, as its texts: 404 is "404"."""
-        found = value if isinstance(value, list) else [value]
-        return self.texts(key, [json.dumps(word) if isinstance(word, int) else word for word in found])
+        """Returns column values as strings, so that 404 matches "404"."""
+        entries = value if isinstance(value, list) else [value]
+        return self.texts(key, [json.dumps(word) if isinstance(word, int) else word for word in entries])
 
     def condition(self, target: str, value: Any) -> dict[str, tuple[str, ...]]:
         if not isinstance(value, dict):
-            raise self.wrong(target, value, 'columns with their values, such as { status = ["404"] }')
+            raise self.invalid(target, value, 'columns with their values, such as { status = ["404"] }')
         return {name: self.words(target, wanted) for name, wanted in value.items()}
 
     def filters(self, key: str, raw: Mapping[str, Any]) -> Iterator[Filter]:
-        """An expression over whole lines, or columns with their texts."""
-        found = raw.get(key, {})
-        if isinstance(found, str):
-            yield Filter(key == "only", expression=self.pattern(found, self.at(key)))
-        elif isinstance(found, dict):
-            for column, wanted in found.items():
+        """Parses `only` or `ignore`: a pattern for whole lines, or columns with their values."""
+        entry = raw.get(key, {})
+        if isinstance(entry, str):
+            yield Filter(key == "only", expression=self.pattern(entry, self.at(key)))
+        elif isinstance(entry, dict):
+            for column, wanted in entry.items():
                 yield Filter(key == "only", column=column, wanted=self.words(key, wanted))
         else:
-            raise self.wrong(key, found, 'a regular expression, or { column = ["text", ...] }')
+            raise self.invalid(key, entry, 'a regular expression, or { column = ["text", ...] }')
 
     def sources(self, table: Mapping[str, Any]) -> tuple[Source, ...]:
         return tuple(
@@ -355,26 +357,26 @@ class _Parser:
 
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
-        if target in READER or value is None:
-            want = "a column of the trace that a log can fill" if target in READER else "at least one source"
-            raise self.wrong(target, value, want)
+        if target in RESERVED or value is None:
+            want = "a column of the trace that a log can fill" if target in RESERVED else "at least one source"
+            raise self.invalid(target, value, want)
         if isinstance(value, str):
             value = {"column": value}
         if not isinstance(value, dict):
-            raise self.wrong(target, value, 'the name of a column, or { column = "...", ... }')
+            raise self.invalid(target, value, 'the name of a column, or { column = "...", ... }')
         for option in value:
             if option not in OPTIONS:
                 raise self.unknown("a column of a mapping has no option", option, self.at(target), OPTIONS)
         if sum(origin in value for origin in ORIGINS) != 1:
-            raise self.wrong(target, value, f"one of {', '.join(ORIGINS)}")
+            raise self.invalid(target, value, f"one of {', '.join(ORIGINS)}")
         columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
         if joined:
             columns = (":".join(f"{{{column}}}" for column in joined),)
         values, when, unit = value.get("values"), value.get("when", {}), value.get("unit", "ns")
         if not (columns or members or "constant" in value):
-            raise self.wrong(target, value, "at least one column")
+            raise self.invalid(target, value, "at least one column")
         if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
-            raise self.wrong(target, value, f"tables as values and when; a unit of {', '.join(UNITS)}, or %H:%M:%S")
+            raise self.invalid(target, value, f"tables as values and when; a unit of {', '.join(UNITS)}, or %H:%M:%S")
         pattern, place = value.get("pattern"), at(self.path, number, text)
         return Source(
             target, number, text, columns=columns, members=members, constant=value.get("constant"),
@@ -388,14 +390,14 @@ class _Parser:
 
     def number(self, target: str, value: Any, least: int, most: int) -> int | None:
         if value is not None and (type(value) is not int or not least <= value <= most):
-            raise self.wrong(target, value, f"a number from {least} to {most}")
+            raise self.invalid(target, value, f"a number from {least} to {most}")
         return value
 
     def bits(self, target: str, value: Any) -> tuple[int, int] | None:
         if value is None:
             return None
         if not isinstance(value, list) or len(value) != 2:
-            raise self.wrong(target, value, "bits = [first, last], counted from 0, the lowest")
+            raise self.invalid(target, value, "bits = [first, last], counted from 0, the lowest")
         first, last = (self.number(target, bit, 0, 127) or 0 for bit in value)
         return first, last
 

@@ -1,4 +1,4 @@
-"""The rows of JSON Lines, CSV and text logs as columns; lines that are no rows are set aside."""
+"""Splits JSON Lines, CSV and text logs into rows and columns, and skips the lines that are not rows."""
 
 from __future__ import annotations
 
@@ -27,34 +27,35 @@ from tracekit.mappings.templates import UNFITTED, Template, apply_templates
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import IGNORED
 
-Steps = list[tuple[str, str | None]]
+PathSteps = list[tuple[str, str | None]]
 
 SLICE = 1 << 16
-"""Rows that one thread takes at a time."""
+"""Rows that one thread handles at once."""
 FILE, PATH = "@file", "@path"
 PAIRS = "pairs"
-"""The group of a text's pattern whose ``key=value`` pairs are columns as well."""
+"""The ``key=value`` pairs in a pattern's group of this name also become columns."""
 DELIMITERS = ",;\t|"
-TITLE = 20
-"""Lines that may stand above a table."""
+MAX_TITLE_LINES = 20
+"""The header of a table is looked for in this many lines."""
 _STEP = re.compile(r"(?:^|\.)([^.\[\]]+)|\[(\d{0,9}|#)\]")
 
 
 class Table:
-    """Rows of a log, with their columns.
+    """The rows of a log, stored by column.
 
-    Paths into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (a list of all), ``ents[#]`` (how
-    many). A column that is called like a whole path comes first. ``@file`` is the file's name, without its endings.
+    A path leads into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (all of them, as a list) and
+    ``ents[#]`` (their number). A column whose name is the whole path takes precedence. ``@file`` is the file's name
+    without extensions.
 
     Attributes
     ----------
-    lines: int64, shape (n,): the line on which each row begins.
-    texts: the rows as they are written.
-    columns: those that are known, by path.
+    lines: int64, shape (n,): the line on which each row starts.
+    texts: the source text of each row.
+    columns: the columns loaded so far, by path.
     """
 
     typed = False
-    """Whether the log tells numbers from texts."""
+    """Whether the log distinguishes numbers from strings."""
 
     def __init__(self, lines: Int64, texts: pa.Array, columns: dict[str, Values]) -> None:
         self.lines, self.texts, self.columns = lines, texts, columns
@@ -64,22 +65,22 @@ class Table:
         return len(self.lines)
 
     def names(self) -> list[str]:
-        """The columns of the log."""
+        """Returns the names of the log's columns."""
         return self._names
 
     def column(self, path: str) -> Values:
-        """The value at the path in each row."""
+        """Returns each row's value at a path."""
         if path not in self.columns:
             steps = _steps(path)
             whole = self.columns.get(steps[0][0] if steps else "", Values.absent(len(self)))
-            self.columns[path] = whole.map(lambda value: _follow(_opened(value), steps[1:]))
+            self.columns[path] = whole.map(lambda value: _follow(_parse_embedded(value), steps[1:]))
         return self.columns[path]
 
     def load_embedded(self, paths: Sequence[str]) -> None:
-        """Takes columns out of JSON objects that stand within a text, as in the logs that Docker keeps."""
+        """Loads columns from JSON objects that are embedded in a string, as in Docker's logs."""
         for outer in dict.fromkeys(path.partition(".")[0] for path in paths):
             whole = self.column(outer)
-            if not whole.is_text or not _matching(whole.distinct, r"^\{").any():
+            if not whole.is_text or not _matches(whole.distinct, r"^\{").any():
                 continue
             objects = _query(whole.distinct, "SELECT if(json_valid(text), text, '{}') FROM log").column(0)
             inner = JsonTable(self.lines, objects.combine_chunks(), {})
@@ -88,83 +89,88 @@ class Table:
             self.columns |= {f"{outer}.{n}": inner.columns[n].take(whole.codes).only(whole.present) for n in names}
 
     def add_templates(self, path: str, templates: Sequence[Template]) -> list[str]:
-        """Adds the columns that templates find in a column, and names them. The log's own values come second."""
-        found = apply_templates(templates, self.column(path))
-        self.columns[UNFITTED] = found.pop(UNFITTED)
-        for name, values in found.items():
+        """Adds the columns that templates extract, and returns their names. They take precedence over the log's own."""
+        extracted = apply_templates(templates, self.column(path))
+        self.columns[UNFITTED] = extracted.pop(UNFITTED)
+        for name, values in extracted.items():
             typed = values.map(number_or_text) if self.typed else values
             self.columns[name] = typed.or_else(self.column(name))
-        return list(found)
+        return list(extracted)
 
     def take(self, rows: Int64) -> Table:
-        """The table of some rows."""
-        made = type(self)(self.lines[rows], self.texts.take(pa.array(rows)), {})
-        made.columns = {path: values.take(rows) for path, values in self.columns.items()}
-        made._names = self._names
-        return made
+        """Returns a table of the given rows."""
+        table = type(self)(self.lines[rows], self.texts.take(pa.array(rows)), {})
+        table.columns = {path: values.take(rows) for path, values in self.columns.items()}
+        table._names = self._names
+        return table
 
 
 class JsonTable(Table):
-    """Rows that are JSON objects; DuckDB takes only what is asked for out of them."""
+    """Rows that are JSON objects. DuckDB extracts only the requested paths."""
 
     typed = True
 
     def names(self) -> list[str]:
-        """The keys of all objects; found by reading them again."""
+        """Returns the keys of all objects, which takes another pass over them."""
         return sorted(_query(self.texts, "SELECT DISTINCT unnest(json_keys(text)) FROM log").column(0).to_pylist())
 
     def column(self, path: str) -> Values:
-        """The value at the path in each row."""
+        """Returns each row's value at a path."""
         self.load([path])
         return self.columns[path]
 
     def load(self, paths: Iterable[str]) -> None:
-        """Takes several columns at once, which is much faster. ValueError where a row is not JSON."""
+        """Loads several columns in one pass, which is much faster. Raises ValueError if a row is not JSON."""
         wanted = {path: _split(path) for path in dict.fromkeys(paths) if path not in self.columns}
-        ways = {
+        readings = {
             path: [
-                (way, _shape(rest) if way == _pointer(names) else "") for way in dict.fromkeys(_pointers(path, names))
+                (reading, _shape(rest) if reading == _pointer(names) else "")
+                for reading in dict.fromkeys(_pointers(path, names))
             ]
             for path, (names, rest) in wanted.items()
         }
-        if not ways:
+        if not readings:
             return
-        columns = _extract(self.texts, list(dict.fromkeys(way for found in ways.values() for way in found)))
+        columns = _extract(
+            self.texts, list(dict.fromkeys(reading for choices in readings.values() for reading in choices))
+        )
         for path, (_, rest) in wanted.items():
-            *dotted, nested = (columns[way] for way in ways[path])
+            *dotted, nested = (columns[reading] for reading in readings[path])
             if rest:
                 nested = nested.map(lambda value, rest=rest: _follow(value, rest))  # type: ignore[misc]
             self.columns[path] = reduce(Values.or_else, [*dotted, nested])
         missing = [path for path in wanted if "." in path and not self.columns[path].present.any()]
-        if missing and _matching(self.texts, r'"\{ ?\\"').any():
+        if missing and _matches(self.texts, r'"\{ ?\\"').any():
             self.load_embedded(missing)
 
 
-def _shape(steps: Steps) -> str:
-    """What some steps need of a value, for `json_transform`. Without the rest, few distinct values are left."""
+def _shape(steps: PathSteps) -> str:
+    """Returns the `json_transform` structure for a path. Dropping everything else leaves few distinct values."""
     shape: Any = "JSON"
     for name, index in reversed(steps):
         shape = {name: shape} if index is None else ["BOOLEAN" if index == "#" else shape]
     return json.dumps(shape) if steps else ""
 
 
-def _extract(texts: pa.Array, ways: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Values]:
-    """The values at JSON pointers, each cut down to its shape if it has one."""
+def _extract(texts: pa.Array, readings: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Values]:
+    """Extracts the values at JSON pointers, each reduced to its structure if one is given."""
 
     def quoted(text: str) -> str:
         return "'" + text.replace("'", "''") + "'"
 
-    pointers = ", ".join(quoted(pointer) for pointer, _ in ways)
+    pointers = ", ".join(quoted(pointer) for pointer, _ in readings)
     chosen = ", ".join(
         (f"to_json(json_transform(found[{k}], {quoted(shape)}))" if shape else f"found[{k}]") + f" AS c{k}"
-        for k, (_, shape) in enumerate(ways, 1)
+        for k, (_, shape) in enumerate(readings, 1)
     )
-    found = _query(texts, f"SELECT {chosen} FROM (SELECT json_extract(text, [{pointers}]) AS found FROM log)")
-    return dict(zip(ways, (parallel_map if len(texts) > SLICE else map)(Values.of_json, found.columns), strict=True))
+    table = _query(texts, f"SELECT {chosen} FROM (SELECT json_extract(text, [{pointers}]) AS found FROM log)")
+    return dict(
+        zip(readings, (parallel_map if len(texts) > SLICE else map)(Values.of_json, table.columns), strict=True)
+    )
 
 
 def _query(texts: pa.Array, query: str) -> pa.Table:
-    """A query over the column `text` of the table `log`. ValueError where a text is not JSON."""
+    """Runs a query on the column `text` of the table `log`. Raises ValueError if a string is not JSON."""
     import duckdb
 
     pieces = [texts.slice(start, SLICE) for start in range(0, len(texts), SLICE)]
@@ -178,47 +184,47 @@ def _query(texts: pa.Array, query: str) -> pa.Table:
 
 @cache
 def _database() -> Any:
-    """One in memory for all files: opening it takes longer than reading a small log."""
+    """Returns one in-memory database for all files, since opening it takes longer than reading a small log."""
     import duckdb
 
     return duckdb.connect()
 
 
-def _steps(path: str) -> Steps:
-    """``a.b[0]`` as names and indices."""
+def _steps(path: str) -> PathSteps:
+    """Splits a path such as ``a.b[0]`` into names and indexes."""
     return [(step[1] or "", step[2]) for step in _STEP.finditer(path)]
 
 
-def _split(path: str) -> tuple[list[str], Steps]:
-    """The names that a path begins with, and the steps from its first index on."""
+def _split(path: str) -> tuple[list[str], PathSteps]:
+    """Returns the names at the start of a path, and the steps from its first index on."""
     steps = _steps(path)
     count = next((place for place, (_, index) in enumerate(steps) if index is not None), len(steps))
     return [name for name, _ in steps[:count]], steps[count:]
 
 
 def _pointer(names: Sequence[str]) -> str:
-    """A JSON pointer (RFC 6901)."""
+    """Returns a JSON pointer (RFC 6901)."""
     return "".join("/" + name.replace("~", "~0").replace("/", "~1") for name in names)
 
 
 def _pointers(path: str, names: Sequence[str]) -> Iterator[str]:
-    """Where a path may lead, the likelier first: names may have dots, as in ``{"attributes": {"db.key": 1}}``."""
+    """Yields a path's readings, most likely first. A name may contain dots, as in ``{"tags": {"db.key": 1}}``."""
     yield _pointer([path])
     for place in range(1, len(names) - 1):
         yield _pointer([*names[:place], ".".join(names[place:])])
     yield _pointer(names)
 
 
-def _opened(value: Any) -> Any:
-    """What is written as JSON inside a text."""
+def _parse_embedded(value: Any) -> Any:
+    """Parses a string that holds a JSON object or array, and returns anything else unchanged."""
     try:
         return parse(value) if isinstance(value, str) and value[:1] in ("{", "[") else value
     except (ValueError, RecursionError):
         return value
 
 
-def _follow(value: Any, steps: Steps) -> Any:
-    """What stands at the end of a path; None where nothing does."""
+def _follow(value: Any, steps: PathSteps) -> Any:
+    """Returns the value at the end of a path, or None."""
     for place, (name, index) in enumerate(steps):
         if index is None:
             value = value.get(name) if isinstance(value, dict) else None
@@ -232,22 +238,22 @@ def _follow(value: Any, steps: Steps) -> Any:
 
 
 def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], rejects: Rejects) -> Table:
-    """The rows of a log; what the mapping ignores is left out.
+    """Reads the rows of a log, except those that the mapping ignores.
 
-    paths: of the columns that will be asked for; all others cost more.
+    paths: the columns that will be needed. Loading others later is slower.
     """
     keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
     lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
     for kept in layout.filters:
         if kept.expression is not None:
-            lines, texts = _only(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
+            lines, texts = _select_lines(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
     read = {"jsonl": _jsonl, "csv": _csv, "text": _text}[layout.kind]
     wanted = [*paths, *layout.templates, *(kept.column for kept in layout.filters if kept.column)]
-    return chosen_rows(read(lines, texts, layout, wanted, rejects), layout, file, rejects)
+    return select_rows(read(lines, texts, layout, wanted, rejects), layout, file, rejects)
 
 
-def chosen_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> Table:
-    """With the columns of templates; without the rows that the mapping ignores, and the values that it calls absent."""
+def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> Table:
+    """Adds the columns of templates, and removes the ignored rows and the values that mean "absent"."""
     for column, templates in layout.templates.items():
         table.add_templates(column, templates)
     if layout.absent:
@@ -256,19 +262,19 @@ def chosen_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
         if kept.column:
             values = table.column(kept.column)
             rows = values.matching(kept.wanted) == kept.keep
-            _only(rows, table.lines, table.texts, rejects, IGNORED)
+            _select_lines(rows, table.lines, table.texts, rejects, IGNORED)
             table = table if rows.all() else table.take(np.flatnonzero(rows))
     table.columns |= {FILE: Values.constant(stem(file), len(table)), PATH: Values.constant(str(file), len(table))}
     return table
 
 
 def stem(file: Path) -> str:
-    """A file's name without its endings."""
+    """Returns a file's name without any extensions."""
     return re.sub(r"(?<=.)\..*", "", file.name)
 
 
-def _only(rows: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: str) -> tuple[Int64, pa.Array]:
-    """Some lines; the others are set aside, each shown as it is written."""
+def _select_lines(rows: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: str) -> tuple[Int64, pa.Array]:
+    """Returns the selected lines, and records the others as skipped."""
     if rows.all():
         return lines, texts
     others = np.flatnonzero(~rows)
@@ -276,54 +282,55 @@ def _only(rows: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, reason: s
     return lines[rows], texts.filter(pa.array(rows))
 
 
-def _matching(texts: pa.Array, expression: str) -> Bool:
+def _matches(texts: pa.Array, expression: str) -> Bool:
     return numbers_of(pc.match_substring_regex(texts, expression))
 
 
 def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
-    """One object a line; a file that is one list, or has objects over several lines, is taken apart first."""
+    """Reads one object per line. A file that is one array, or has multi-line objects, is split into objects first."""
     objects = numbers_of(pc.starts_with(texts, "{"))
     if not objects.all() or len(texts) == 1:
         lines, texts = _documents(lines, texts, paths) or (lines, texts)
-        filled = ~_matching(texts, r"^\s*$")
+        filled = ~_matches(texts, r"^\s*$")
         lines, texts = lines[filled], texts.filter(pa.array(filled))
     table = JsonTable(lines, texts, {})
     try:
         table.load(paths)
     except ValueError:
         good = numbers_of(_query(texts, "SELECT json_valid(text) FROM log").column(0).combine_chunks())
-        lines, texts = _only(good, lines, texts, rejects, "not JSON")
+        lines, texts = _select_lines(good, lines, texts, rejects, "not JSON")
         table = JsonTable(lines, texts, {})
         table.load(paths)
     if not objects.all():
-        objects = _matching(texts, r"^\s*\{")
-        _only(objects, lines, texts, rejects, "not a JSON object")
+        objects = _matches(texts, r"^\s*\{")
+        _select_lines(objects, lines, texts, rejects, "not a JSON object")
         return table.take(np.flatnonzero(objects))
     return table
 
 
 def _documents(lines: Int64, texts: pa.Array, paths: Sequence[str]) -> tuple[Int64, pa.Array] | None:
-    """The objects of a list, or written one after the other over several lines; None where there are none.
+    """Returns the objects of an array or of concatenated multi-line JSON, or None if the file is neither.
 
-    A file that is one object with a list of objects inside is that list, unless a path leads into the object itself.
+    If the file is one object that contains an array of objects, that array has the rows, unless a path refers to the
+    object itself.
     """
     if not len(texts) or texts[0].as_py().lstrip()[:1] not in ("[", "{"):
         return None
     written = texts.to_pylist()
     if len(written) > 1 and _is_object(written[0]):
-        return None  # JSON Lines, some of them bad
+        return None  # this is JSON Lines with some bad lines
     text = "\n".join(written)
-    found = _members(text, text.index("[") + 1 if text.lstrip()[0] == "[" else 0)
-    if len(found) == 1 and (rows := _inside(json.loads(text[slice(*found[0])]), paths)):
+    ranges = _members(text, text.index("[") + 1 if text.lstrip()[0] == "[" else 0)
+    if len(ranges) == 1 and (rows := _rows_inside(json.loads(text[slice(*ranges[0])]), paths)):
         lists = (_members(text, match.end()) for match in re.finditer(r"\[(?=\s*\{)", text))
-        found = next(some for some in lists if len(some) == len(rows) and json.loads(text[slice(*some[0])]) == rows[0])
+        ranges = next(some for some in lists if len(some) == len(rows) and json.loads(text[slice(*some[0])]) == rows[0])
     ends = np.cumsum([len(line) + 1 for line in written])
-    numbers = lines[np.searchsorted(ends, [start for start, _ in found], side="right")]
-    return (numbers, pa.array([text[start:end] for start, end in found], pa.large_string())) if found else None
+    numbers = lines[np.searchsorted(ends, [start for start, _ in ranges], side="right")]
+    return (numbers, pa.array([text[start:end] for start, end in ranges], pa.large_string())) if ranges else None
 
 
-def _inside(whole: Any, paths: Sequence[str]) -> list[Any]:
-    """The only list of objects in an object, or in its only member; none where a path leads into the object itself."""
+def _rows_inside(whole: Any, paths: Sequence[str]) -> list[Any]:
+    """Returns the only array of objects in an object, even if nested. It is empty if a path refers to the object."""
     rows: list[Any] = []
     while isinstance(whole, dict) and not whole.keys() & {name for path in paths for name, _ in _steps(path)[:1]}:
         lists = [v for v in whole.values() if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)]
@@ -341,37 +348,37 @@ def _is_object(text: str) -> bool:
 
 
 def _members(text: str, place: int) -> list[tuple[int, int]]:
-    """Where JSON values stand that follow one another up to the end, or that of a list; none if anything else does."""
+    """Returns the ranges of the JSON values up to the end of the text or array, or none if anything is invalid."""
     decoder, gap = json.JSONDecoder(), re.compile(r"[\s,]*")
-    found: list[tuple[int, int]] = []
+    ranges: list[tuple[int, int]] = []
     while True:
         start = gap.match(text, place).end()  # type: ignore[union-attr]  # it matches nothing as well
         if start == len(text) or text[start] == "]":
-            return found
+            return ranges
         try:
             _, place = decoder.raw_decode(text, start)
         except (ValueError, RecursionError):
             return []
-        found.append((start, place))
+        ranges.append((start, place))
 
 
 def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
     assert layout.pattern is not None, "text has a pattern"
     parallel = isinstance(layout.pattern, Expression)  # backtracking has one time limit for the whole log
-    found = _by_slices(layout.pattern.extract, texts) if parallel else layout.pattern.extract(texts)
-    matched = numbers_of(found.is_valid())
-    others = ~matched & ~_matching(texts, r"^\s*$")
+    captures = _by_slices(layout.pattern.extract, texts) if parallel else layout.pattern.extract(texts)
+    matched = numbers_of(captures.is_valid())
+    others = ~matched & ~_matches(texts, r"^\s*$")
     if layout.ignore_rest is not None:
         ignored = others & layout.ignore_rest.found_in(texts)
-        _only(~ignored, lines, texts, rejects, IGNORED)
+        _select_lines(~ignored, lines, texts, rejects, IGNORED)
         others &= ~ignored
-    _only(~others, lines, texts, rejects, "the pattern does not match")
-    found = found.filter(pa.array(matched))
-    columns = {name: _cells(pc.struct_field(found, [k])) for k, name in enumerate(layout.pattern.groups)}
+    _select_lines(~others, lines, texts, rejects, "the pattern does not match")
+    captures = captures.filter(pa.array(matched))
+    columns = {name: _cells(pc.struct_field(captures, [k])) for k, name in enumerate(layout.pattern.groups)}
     if PAIRS in columns:
-        pairs = pc.struct_field(found, [layout.pattern.groups.index(PAIRS)])
+        pairs = pc.struct_field(captures, [layout.pattern.groups.index(PAIRS)])
         for name in dict.fromkeys(name for path in paths for name in (path, path.partition(".")[0])):
-            values = Values.absent(len(found)) if name in columns else _paired(pairs, name)
+            values = Values.absent(len(captures)) if name in columns else _value_of_key(pairs, name)
             if values.present.any():
                 columns[name] = values
     table = Table(lines[matched], texts.filter(pa.array(matched)), columns)
@@ -380,25 +387,25 @@ def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], r
 
 
 def _by_slices(extract: Callable[[pa.Array], pa.Array], texts: pa.Array) -> pa.Array:
-    """What an expression finds in each text, by several threads."""
+    """Applies an extraction to slices of the strings in parallel."""
     pieces = [texts.slice(start, SLICE) for start in range(0, len(texts), SLICE)]
     with ThreadPoolExecutor() as threads:
         return pa.concat_arrays(list(threads.map(extract, pieces or [texts])))
 
 
-def _paired(pairs: pa.Array, key: str) -> Values:
-    """The value behind ``key=`` or ``key:``, wherever it stands: in quotes, a list, an object, or one word.
+def _value_of_key(pairs: pa.Array, key: str) -> Values:
+    """Returns the value after ``key=`` or ``key:`` anywhere in a line: quoted, a list, an object, or one word.
 
-    A number may also stand behind the key alone: ``took 5ms``.
+    A number may also follow the bare key, as in ``took 5ms``.
     """
     value = r"""(?:"(?P<quoted>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>\[[^\]]*\]|\{[^}]*\}|[^\s,;)\]}]*))"""
     expression = rf"(?:^|[^\w.-]){re.escape(key)}(?:(?:=|'?: ?){value}| (?P<number>\d[\w.]*))"
-    found = _by_slices(lambda texts: pc.extract_regex(texts, expression), pairs)
-    return reduce(Values.or_else, (_cells(pc.struct_field(found, [group])) for group in range(4)))
+    captures = _by_slices(lambda texts: pc.extract_regex(texts, expression), pairs)
+    return reduce(Values.or_else, (_cells(pc.struct_field(captures, [group])) for group in range(4)))
 
 
 def _cells(texts: pa.Array | pa.ChunkedArray) -> Values:
-    """A column of texts, in which an empty one stands for no value."""
+    """Builds a column from strings, trimming whitespace. An empty string is absent."""
     values = Values.of_texts(texts)
     if len(values) and pc.any(pc.match_substring_regex(values.distinct, r"^\s|\s$")).as_py():
         values = Values.of_texts(pc.utf8_trim_whitespace(texts))
@@ -406,21 +413,21 @@ def _cells(texts: pa.Array | pa.ChunkedArray) -> Values:
 
 
 def _csv(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
-    filled = ~_matching(texts, r"^\s*$")
+    filled = ~_matches(texts, r"^\s*$")
     lines, texts = lines[filled], texts.filter(pa.array(filled))
     written = texts.to_pylist()
     begin = 0 if layout.columns else _header(written, layout, paths)
-    delimiter = _delimiter(written[begin : begin + TITLE], layout, paths) if written else ","
-    refused = {0: "\ufffd", 13: " "}  # csv takes neither NUL nor a carriage return within a line
+    delimiter = _delimiter(written[begin : begin + MAX_TITLE_LINES], layout, paths) if written else ","
+    replacements = {0: "\ufffd", 13: " "}  # csv rejects NUL and carriage returns within a line
     rows = csv.reader(
-        (f"{line.translate(refused)}\n" for line in written[begin:]), delimiter=delimiter, skipinitialspace=True
+        (f"{line.translate(replacements)}\n" for line in written[begin:]), delimiter=delimiter, skipinitialspace=True
     )
-    names = list(layout.columns) or _named(next(rows, []), paths)
+    names = list(layout.columns) or _column_names(next(rows, []), paths)
     lines, texts, begin = lines[begin:], texts[begin:], begin + rows.line_num
-    cells = _plain_cells(written[begin:], len(names), delimiter)
+    cells = _read_with_arrow(written[begin:], len(names), delimiter)
     places = np.arange(rows.line_num, len(lines))
     if cells is None:
-        cells, places = _any_cells(rows, lines, len(names), rejects)
+        cells, places = _read_with_csv(rows, lines, len(names), rejects)
     columns = {name: _cells(column) for name, column in zip(names, cells, strict=True)}
     return Table(lines[places], texts.take(pa.array(places)), columns)
 
@@ -433,7 +440,7 @@ def _delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> st
     frequent = layout.delimiter or max(DELIMITERS, key=lines[0].count)
     if layout.delimiter or frequent == ",":
         return frequent
-    wanted = {_folded(name) for path in paths for name in (path, *(name for name, _ in _steps(path)[:1]))} - {""}
+    wanted = {_normalize(name) for path in paths for name in (path, *(name for name, _ in _steps(path)[:1]))} - {""}
 
     def fit(delimiter: str) -> int:
         try:
@@ -442,38 +449,38 @@ def _delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> st
             return 0
         if layout.columns:
             return sum(len(row) == len(layout.columns) for row in rows)
-        return len(wanted & set(map(_folded, rows[0])))
+        return len(wanted & set(map(_normalize, rows[0])))
 
     return "," if fit(",") >= max(fit(frequent), 1) else frequent
 
 
-def _folded(name: str) -> str:
-    """A column's name without what people and spreadsheets change: ``Start Ms`` is start_ms."""
+def _normalize(name: str) -> str:
+    """Normalizes a column's name against what people and spreadsheets change, so ``Start Ms`` matches start_ms."""
     return re.sub(r"[\W_]+", "", name).lower()
 
 
 def _header(written: list[str], layout: Layout, paths: Sequence[str]) -> int:
-    """The line with the columns' names, which may stand below a title."""
-    wanted = {_folded(path) for path in paths}
-    for place, line in enumerate(written[:TITLE]):
+    """Returns the index of the header line, which may be below a title."""
+    wanted = {_normalize(path) for path in paths}
+    for place, line in enumerate(written[:MAX_TITLE_LINES]):
         cells = line.split(_delimiter([line], layout, paths))
-        if len(wanted & {_folded(cell) for cell in cells}) * 2 > len(wanted):
+        if len(wanted & {_normalize(cell) for cell in cells}) * 2 > len(wanted):
             return place
     return 0
 
 
-def _named(cells: list[str], paths: Sequence[str]) -> list[str]:
-    """The columns' names, as the mapping spells them where only one can be meant."""
+def _column_names(cells: list[str], paths: Sequence[str]) -> list[str]:
+    """Returns the column names, in the mapping's spelling where that is unambiguous."""
     names = [cell.strip() for cell in cells]
-    folded = [_folded(name) for name in names]
-    spelled = {_folded(path): path for path in paths if path not in names}
+    folded = [_normalize(name) for name in names]
+    spelled = {_normalize(path): path for path in paths if path not in names}
     return [
         spelled.get(fold, name) if folded.count(fold) == 1 else name for name, fold in zip(names, folded, strict=True)
     ]
 
 
-def _plain_cells(written: list[str], columns: int, delimiter: str) -> list[pa.ChunkedArray] | None:
-    """The cells by column, read by Arrow; None where a row has too many or too few, or spans lines."""
+def _read_with_arrow(written: list[str], columns: int, delimiter: str) -> list[pa.ChunkedArray] | None:
+    """Reads the columns with Arrow. Returns None if a row has the wrong number of cells or spans lines."""
     if not written or not columns or any(f'{delimiter} "' in line for line in written):
         return None
     names = [str(place) for place in range(columns)]
@@ -489,10 +496,10 @@ def _plain_cells(written: list[str], columns: int, delimiter: str) -> list[pa.Ch
     return table.columns if len(table) == len(written) else None
 
 
-def _any_cells(
+def _read_with_csv(
     rows: Any, lines: Int64, columns: int, rejects: Rejects
 ) -> tuple[list[pa.Array], NDArray[np.int64]]:  # fmt: skip
-    """The cells by column, and the place of the line on which each row begins; rows that do not fit are set aside."""
+    """Reads the columns with `csv`, skipping bad rows. Also returns the index of each row's first line."""
     kept: list[list[str]] = []
     places: list[int] = []
     while True:

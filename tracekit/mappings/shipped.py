@@ -1,4 +1,4 @@
-"""The mappings that come with tracekit, each a format by its name: ``--from etcd-raft``."""
+"""The mappings that ship with tracekit. Each is a format, as in ``--from etcd-raft``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tracekit.formats.format import Format
 
 FOLDER = Path(__file__).parent / "library"
 SIGNATURES = {"etcd-history": ("process", "type", "f", "key", "time", "rev", "member")}
-"""Keys that only such a log has in one line. Other mappings have to be asked for: any JSON may have their columns."""
+"""Keys that identify a log when one line has them all. Other mappings must be requested, as any JSON could fit them."""
 
 
 def _has_keys(head: bytes, keys: tuple[str, ...]) -> bool:
@@ -17,7 +17,7 @@ def _has_keys(head: bytes, keys: tuple[str, ...]) -> bool:
 
 
 def _format(mapping: Path) -> Format:
-    """A mapping's first line, a comment, is its summary."""
+    """Wraps a mapping as a format. The comment on its first line is the summary."""
     from tracekit.mappings.mapped import read_mapped
 
     text = mapping.read_text("utf-8")

@@ -1,4 +1,4 @@
-"""Spans as the rows that a mapping with ``[spans]`` reads: that is how calls to a store become a history."""
+"""Presents spans as the rows for a mapping with ``[spans]``, so that calls to a store can become a history."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.formats.tracing.span_table import FIELDS, SpanTable
 from tracekit.formats.values import Values
 from tracekit.mappings.mapping import MappingFile
-from tracekit.mappings.rows import Table, chosen_rows
+from tracekit.mappings.rows import Table, select_rows
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.join import join
 from tracekit.trace.parquet import MAGIC, read_parquet
@@ -27,11 +27,11 @@ MILLISECOND = 10**6
 
 
 def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects) -> Table:
-    """A row for each span that the mapping selects. All values are text, since Zipkin has no other type.
+    """Returns a row for each span that the mapping selects. All values are strings, since Zipkin has no other type.
 
     Raises
     ------
-    TracekitError: TK101, TK202; TK201 where the file has no spans, TK204 where the mapping selects none.
+    TracekitError: TK101 or TK202 if a file cannot be read, TK201 if it has no spans, TK204 if none is selected.
     """
     spans = SpanTable(join(merge_traced([_read(path) for path in paths])))
     path = Path(spans.trace.path or paths[0])
@@ -43,7 +43,7 @@ def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects
     columns["span.session"] = _sessions(columns["span.service"], columns["span.trace"].fill_null(""))
     lines = np.where(spans.lines() > 0, spans.lines(), np.arange(len(spans)) + 1)
     values = {name: Values.of_texts(column.cast(pa.string())) for name, column in columns.items()}
-    table = chosen_rows(Table(lines, columns["span.name"].fill_null(""), values), mapping.layout, path, rejects)
+    table = select_rows(Table(lines, columns["span.name"].fill_null(""), values), mapping.layout, path, rejects)
     if not len(table):
         raise TracekitError(
             "TK204", "the mapping selects none of the spans", at=str(mapping.path),
@@ -53,13 +53,16 @@ def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects
 
 
 def _intervals(start: pa.Array, end: pa.Array) -> tuple[pa.Array, pa.Array]:
-    """JavaScript's SDK rounds a start down to milliseconds and adds the exact duration: the true end may be later."""
+    """Extends ends that may be early. JavaScript's SDK rounds a start down to ms and adds the exact duration."""
     whole_start, whole_end = (numbers_of(times.fill_null(0)) % MILLISECOND == 0 for times in (start, end))
     return start, pc.add(end, (whole_start & ~whole_end) * MILLISECOND)
 
 
 def _sessions(services: pa.Array, requests: pa.Array) -> pa.Array:
-    """``shop/813fc60c``. Not a lane: that serves many users in turn, and none was promised the others' writes."""
+    """Names a session for each request: ``shop/813fc60c``.
+
+    A lane would be wrong, because it serves many users in turn, and none was promised the others' writes.
+    """
     short = pc.utf8_slice_codeunits(requests, -8)
     unique = len(pc.unique(short)) == len(pc.unique(requests))
     return pc.binary_join_element_wise(services, short if unique else requests, "/")

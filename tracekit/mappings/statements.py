@@ -1,4 +1,4 @@
-"""A database's log has a row for each statement; a history has an operation for each transaction."""
+"""Groups a database's log, which has a row per statement, into a history with an operation per transaction."""
 
 from __future__ import annotations
 
@@ -15,9 +15,10 @@ BOUNDS = ("begin", "commit", "abort")
 
 
 def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, dict[str, Values]]:
-    """The last row of each transaction, and its columns as an operation. O(n log n).
+    """Returns the last row of each transaction, and its columns as an operation. O(n log n).
 
-    columns: of the statements, with `end` and perhaps `start`. kinds: ok, fail or info for each statement.
+    columns: those of the statements, including `end` and perhaps `start`.
+    kinds: ok, fail or info for each statement.
     """
     order = order_by(_identities(columns["process"]), _identities(columns["transaction"]))
     of = {name: values.take(order) for name, values in columns.items()}
@@ -26,23 +27,25 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
     last = np.append(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
     aborted = f.among(["abort"])[last] | (commits & failed[last])
-    # After an error, some databases answer a commit by rolling back.
+    # After an error, some databases respond to a commit by rolling back.
     committed = commits & np.logical_and.reduceat(ok, first)
     steps = _steps(of, ~f.among(BOUNDS) & (ok | (~f.among(["read"]) & (alone | ~failed))), first)
-    found = {name: of[name].take(first if name == "start" else last) for name in {"process", "start", "end"} & {*of}}
+    operation = {
+        name: of[name].take(first if name == "start" else last) for name in {"process", "start", "end"} & {*of}
+    }
     outcome = Values.of(np.select([aborted, committed], [0, 1], 2).astype(np.int32), ["fail", "ok", "info"])
-    found |= {"f": Values.constant("txn", len(first)), "argument": steps, "answer": steps, "outcome": outcome}
+    operation |= {"f": Values.constant("txn", len(first)), "argument": steps, "answer": steps, "outcome": outcome}
     in_turn = np.argsort(order[last])
-    return order[last][in_turn], {name: values.take(in_turn) for name, values in sorted(found.items())}
+    return order[last][in_turn], {name: values.take(in_turn) for name, values in sorted(operation.items())}
 
 
 def _identities(values: Values) -> NDArray[np.int32]:
-    """Codes that are equal where the values are."""
+    """Returns codes that are equal exactly if the values are."""
     return Values.of_texts(values.texts()).codes
 
 
 def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
-    """Where each transaction begins, and which statements stand outside of any and so commit by themselves."""
+    """Returns where each transaction starts, and which statements are outside any and so commit automatically."""
     begins, ends = of["f"].among(["begin"]), of["f"].among(["commit", "abort"])
     another = np.diff([_identities(of["process"]), _identities(of["transaction"])]).any(axis=0)
     opens = begins | np.append(True, another | ends[:-1])
@@ -52,7 +55,7 @@ def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
 
 
 def _steps(of: Mapping[str, Values], kept: Bool, first: Int64) -> Values:
-    """For each transaction the list of its statements that are kept, each as [f, key, value]."""
+    """Returns each transaction's kept statements as a list of [f, key, value]."""
     key, given, got = (of.get(name, Values.absent(len(kept))) for name in ("key", "argument", "answer"))
     reads = of["f"].among(["read"])
     parts = of["f"].map(lambda f: STEPS.get(f, f)), key, got.only(reads).or_else(given.only(~reads))

@@ -1,4 +1,4 @@
-"""Templates of log messages, such as ``became leader at term {term}``: their meanings and slots are columns."""
+"""Templates for log messages, such as ``became leader at term {term}``. Their meanings and slots become columns."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.values import Values
 
 MEANING = "meaning"
-"""The column that holds the meaning of the template that a message fits."""
+"""The column that holds the meaning of the template that a message matches."""
 UNFITTED = "@unfitted"
-"""The column that holds the messages that fit no template."""
+"""The column that holds the messages that match no template."""
 DURATION = r"\d+(?:\.\d+)? ?(?:ns|us|µs|ms|s)\b"
 QUOTED = r""""[^"]*"|'[^']*'"""
 _MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
@@ -27,7 +27,7 @@ _PART = re.compile(r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\
 
 @immutable_value
 class Template:
-    """What messages of one shape mean; an empty meaning says that they mean nothing."""
+    """The meaning of messages of one shape. An empty meaning says that they do not matter."""
 
     text: str
     meaning: str
@@ -35,20 +35,21 @@ class Template:
 
 
 def compile_template(text: str, meaning: str, at: str = "") -> Template:
-    """``{name}`` is a value and its column, ``{name,...}`` a list of values, ``{name...}`` a text.
+    """Compiles a template.
 
-    ``{}`` skips a value, and ``...`` any text.
+    ``{name}`` captures a value, ``{name,...}`` a list of values, and ``{name...}`` any text. ``{}`` skips a value, and
+    ``...`` skips any text.
 
     Raises
     ------
-    TracekitError: TK203 if two slots have one name, or if the template is too long.
+    TracekitError: TK203 if two slots have the same name or the template is too long.
     """
 
     def translate(part: re.Match[str]) -> str:
         if part["slot"] is not None:
             value = {",...": f"(?:{_VALUE})(?:, ?{WORD})*", "...": ".+?"}.get(part["many"], _VALUE)
             return f"(?<{part['slot']}>{value})" if part["slot"] else f"(?:{value})"
-        if part["any"]:  # it never splits a word: "locked ..." does not fit "lockedOut"
+        if part["any"]:  # never split a word: "locked ..." does not match "lockedOut"
             return r"(?:\W.*)?" if part.end() == len(text) else r"\W(?:.*?\W)?" if part.start() else r"(?:.*?\W)?"
         return r"\s+" if part["space"] else re.escape(part[0])
 
@@ -56,7 +57,7 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
 
 
 def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
-    """`MEANING`, `UNFITTED` and the slots, by the first template that fits. O(templates × distinct messages)."""
+    """Returns `MEANING`, `UNFITTED` and the slots of the first matching template. O(templates × distinct messages)."""
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
     left, nothing = np.ones(len(texts), np.bool_), pa.nulls(len(texts), pa.string())
     columns = {MEANING: nothing}
@@ -67,8 +68,8 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
         if template.meaning:
             columns[MEANING] = pc.if_else(mask, template.meaning, columns[MEANING])
         if names := template.expression.groups:
-            for name, found in zip(names, template.expression.extract(texts.filter(mask)).flatten(), strict=True):
-                columns[name] = pc.replace_with_mask(columns.get(name, nothing), mask, pc.utf8_trim(found, "\"'"))
+            for name, captured in zip(names, template.expression.extract(texts.filter(mask)).flatten(), strict=True):
+                columns[name] = pc.replace_with_mask(columns.get(name, nothing), mask, pc.utf8_trim(captured, "\"'"))
     columns[UNFITTED] = pc.if_else(pa.array(left), texts, None)
     rows = pa.array(messages.codes, mask=~messages.present)
     return {name: Values.of_texts(column.take(rows)) for name, column in columns.items()}

@@ -1,1 +1,1 @@
-"""The steps of ``convert --infer``: the shape of lines, what sentences say, what columns mean."""
+"""The steps of ``convert --infer``: find the shape of the lines, interpret messages, and assign meanings to columns."""

@@ -1,4 +1,4 @@
-"""Logs of calls, one line an operation or one for each request and response, as lines of a mapping."""
+"""Drafts mappings for logs of calls, which have a line per operation, or one per request and response."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ from tracekit.mappings.drafts.log_columns import LogColumns, Tables, assignment
 from tracekit.mappings.statements import BOUNDS
 from tracekit.mappings.templates import MEANING
 
-NOTHING = re.compile(r"(?i)\b(?:404|nil|null|none|miss|not.?found)\b")
-"""In the line of a read: it has an answer, though no column has a value."""
+EMPTY_RESULT = re.compile(r"(?i)\b(?:404|nil|null|none|miss|not.?found)\b")
+"""In the line of a read, this shows that it has a result even though no column has a value."""
 
 
 def calls(log: LogColumns) -> Tables | None:
-    """Calls whose names stand in a column, or in sentences."""
+    """Drafts tables for calls whose names are in a column or in sentences."""
     f = MEANING if log.templates else log.of_words(CALLS, set(CALLS.values()), 0.5)
     if not f and (log.of_words(KINDS, ("invoke",), 0.95) or (log.named("start") and log.named("end"))):
         f = log.named("f")
@@ -43,25 +43,25 @@ def calls(log: LogColumns) -> Tables | None:
         return None
     if any("entries" in split_words(word) for word in log.words(f)):
         return None  # Raft's AppendEntries is a message
-    found = _Calls(log, f, {word: meaning(word, CALLS) or word for word in log.words(log.take(f))})
-    if found.words("add"):  # a set has a call for that; a register is written nil
-        found.names |= dict.fromkeys(found.words("delete"), "remove")
-    if replies := [word for word in found.names if log.templates and word.startswith(REPLY)]:
-        found.names |= dict.fromkeys(replies, REPLY)
-        if not found.phase:
+    drafter = _Calls(log, f, {word: meaning(word, CALLS) or word for word in log.words(log.take(f))})
+    if drafter.words("add"):  # only a set has "remove"; deleting a register writes nil
+        drafter.names |= dict.fromkeys(drafter.words("delete"), "remove")
+    if replies := [word for word in drafter.names if log.templates and word.startswith(REPLY)]:
+        drafter.names |= dict.fromkeys(replies, REPLY)
+        if not drafter.phase:
             return None
-    untimed = not (log.named("start") or log.named("duration") or found.phase)
-    if untimed and not {"read", "cas", "inc"} & set(found.names.values()):
-        return None  # events of a queue or a lock
-    if "queue" in map(str.lower, log.paths):  # elsewhere these are the calls of a stack
-        found.names |= {w: f for w in found.names if (f := {"push": "enqueue", "pop": "dequeue"}.get(w.lower()))}
+    untimed = not (log.named("start") or log.named("duration") or drafter.phase)
+    if untimed and not {"read", "cas", "inc"} & set(drafter.names.values()):
+        return None  # these are events of a queue or a lock
+    if "queue" in map(str.lower, log.paths):  # otherwise these are the calls of a stack
+        drafter.names |= {w: f for w in drafter.names if (f := {"push": "enqueue", "pop": "dequeue"}.get(w.lower()))}
     if log.templates and not (log.named("answer") or log.named("argument")):
         return None
-    return found.tables()
+    return drafter.tables()
 
 
 def statements(log: LogColumns) -> Tables | None:
-    """Reads and writes, and the commits of their transactions."""
+    """Drafts tables for reads, writes and the commits of their transactions."""
     names = {word: word.split()[0] for word in log.words(MEANING)} if log.templates else {}
     if not ({"commit", "sql"} <= {*names.values()} or {"commit", "read", "write"} <= {*names.values()}):
         return None
@@ -72,13 +72,13 @@ def statements(log: LogColumns) -> Tables | None:
     if txn and len(log.labels(txn, commits)) < commits.sum() and not log.meant("begin ok").any():
         return None  # several participants commit each transaction
     if not txn and any("{" in t.text.lower().partition("commit")[2] for t in log.templates if "sql" not in t.meaning):
-        return None  # entries of a log, or offsets, are committed
+        return None  # these commits are of log entries or offsets
     log.file = log.file if session else txn or log.file
     return _Calls(log, MEANING, names, transaction=log.take(txn) or session or log.file).tables()
 
 
 def queue(log: LogColumns) -> Tables | None:
-    """Events of a work queue, or ids that are given out. A topic has many readers, and is no queue."""
+    """Drafts tables for a work queue or an id generator. A topic has many readers, so it is not a queue."""
     names = {word: word for word in log.words(MEANING)}
     text = " ".join([*log.paths, *(template.text for template in log.templates)]).lower()
     queued = "ack" in names or any(word in text for word in ("queue", "job", "task", "push"))
@@ -87,7 +87,8 @@ def queue(log: LogColumns) -> Tables | None:
     member = log.covering(log.meant(*names), "member", "value", "op", share=0.5)
     if not names or not member:
         return None
-    if names.pop("confirm", None):  # what the broker has not confirmed may be lost, unless somebody got it
+    # a message that the broker has not confirmed may be lost, unless someone received it
+    if names.pop("confirm", None):
         taken, confirmed = (log.labels(member, log.meant(word)) for word in ("dequeue", "confirm"))
         if taken <= confirmed:
             names["confirm"] = names.pop("enqueue")
@@ -104,8 +105,12 @@ def queue(log: LogColumns) -> Tables | None:
 class _Calls:
     """A log of calls.
 
-    f: the column of calls; names: what its words mean; member: the column of a queue's elements; transaction: the
-    column that the statements of one transaction share.
+    Attributes
+    ----------
+    f: the column that names the calls.
+    names: the call that each of its values stands for.
+    member: the column of a queue's elements.
+    transaction: the column that the statements of one transaction share.
     """
 
     log: LogColumns
@@ -115,11 +120,11 @@ class _Calls:
     transaction: str | None = None
 
     def words(self, *names: str) -> list[str]:
-        """The log's words for some calls."""
+        """Returns the log's words for the given calls."""
         return [word for word, name in self.names.items() if name in names]
 
     def rows(self, *names: str) -> Bool:
-        """The rows of some calls; of all, if none is named."""
+        """Returns the rows of the given calls, or of all calls if none is given."""
         return self.log.table.column(self.f).among(self.words(*names) if names else self.names)
 
     @cached_property
@@ -149,52 +154,52 @@ class _Calls:
         keyed = self.rows() & ~self.rows(*BOUNDS)
         key = log.take(log.covering(keyed, "key", share=1 if self.member else 0.45) or self.unnamed_key())
         process = log.process(rows, "client", "process", threads=True)
-        self.leave_out_chatter(key, op)
+        self.ignore_other_lines(key, op)
         outcome = self.outcome(phase)
         key, arguments, answers = self.values(key)
         known = {word: "write" if name == "delete" else name for word, name in self.names.items() if word != name}
         known |= dict.fromkeys(self.words("delete"), "write")
         bare = {self.f: self.words(REPLY)} if self.words(REPLY) else None
         known = {word: name for word, name in known.items() if name != REPLY}
-        made = log.line("f", self.f, values=known or None, keep=bool(known) or None, unless=bare) + log.scoped(
+        lines = log.line("f", self.f, values=known or None, keep=bool(known) or None, unless=bare) + log.scoped(
             "key", key
         )
         if set(self.names.values()) == {"inc"} and (number := log.named("answer") or log.named("argument")):
-            # Whoever only raises a counter wants a number of their own.
-            made, arguments = ['f = { constant = "generate" }'], []
+            # A client that only increments a counter wants a unique number.
+            lines, arguments = ['f = { constant = "generate" }'], []
             answers = [{"join": [key, number]} if key else {"column": number}]
-        answered = bool(answers) or not (self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2)
+        checkable = bool(answers) or not (self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2)
         if phase or not (times or self.transaction):
-            made += assignment("kind", outcome if phase else [*outcome, {"constant": "ok"}]) + log.line("op", op)
+            lines += assignment("kind", outcome if phase else [*outcome, {"constant": "ok"}]) + log.line("op", op)
             plain = [answer["column"] for answer in answers if "column" in answer and "unless" not in answer]
             arguments = [argument for argument in arguments if argument.get("column") not in plain]
-            made += assignment("value", [*arguments, *answers]) + log.time("time_ns", times.get("end"))
-            return Tables("one line a call or an answer", ["[event]", *process, *made], answered)
+            lines += assignment("value", [*arguments, *answers]) + log.time("time_ns", times.get("end"))
+            return Tables("one line a call or an answer", ["[event]", *process, *lines], checkable)
         if self.words(*ANSWERED) and not answers:
             outcome = [{"constant": "info"}]
-            made.append("# No column has the answers, so nothing can be judged.")
+            lines.append("# No column has the answers, so nothing can be judged.")
         elif self.words("write", "add") and not arguments:
-            outcome, answered = [{"constant": "info"}], False
-            made.append("# No column has what was written, so nothing can be judged.")
-        made += assignment("argument", arguments) + assignment("answer", answers) + assignment("outcome", outcome)
-        made += [line for target, path in times.items() for line in log.time(target, path)]
+            outcome, checkable = [{"constant": "info"}], False
+            lines.append("# No column has what was written, so nothing can be judged.")
+        lines += assignment("argument", arguments) + assignment("answer", answers) + assignment("outcome", outcome)
+        lines += [line for target, path in times.items() for line in log.time(target, path)]
         if self.transaction:
-            made += ["end = { constant = 0 }    # there are no times"] * (not times)
-            made += log.line("transaction", self.transaction)
-            made += ["", "[run]", 'claims = ["isolation.serializable"]    # the level that your database promises']
+            lines += ["end = { constant = 0 }    # there are no times"] * (not times)
+            lines += log.line("transaction", self.transaction)
+            lines += ["", "[run]", 'claims = ["isolation.serializable"]    # the level that your database promises']
         elif len(times) == 1 and self.words("read"):
-            made.append("# No column says when calls began. So each process must make one call at a time.")
-            made.append('# duration = { constant = "100ms" }    # if you know how long a call takes at most')
-        return Tables("one line an operation", ["[operation]", *process, *made], answered)
+            lines.append("# No column says when calls began. So each process must make one call at a time.")
+            lines.append('# duration = { constant = "100ms" }    # if you know how long a call takes at most')
+        return Tables("one line an operation", ["[operation]", *process, *lines], checkable)
 
     def shared(self) -> list[str]:
-        """The columns without a telling name in which reads show what writes showed."""
+        """Returns the columns without an informative name in which reads repeat values of writes."""
         log, roles = self.log, ("process", "client", "outcome", "op", "to", "level")
         paths = [p for p in log.free() if "id" in words(p) or all(rank(p, role) is None for role in roles)]
         return [p for p in paths if log.labels(p, self.rows("write")) & log.labels(p, self.rows("read"))]
 
     def bodies(self) -> tuple[str, str] | None:
-        """A column that only writes have, and another in which reads show most of the same values."""
+        """Finds a column that only writes have, and another in which reads mostly return its values."""
         log, reads, writes = self.log, self.rows("read"), self.rows("write")
         read = {path: log.labels(path, reads) for path in log.free()}
         written = {path: log.labels(path, writes) for path in read if not read[path]}
@@ -204,7 +209,7 @@ class _Calls:
         )
 
     def unnamed_key(self) -> str | None:
-        """The column under whose values reads show what was written under the same, whatever its name."""
+        """Finds the key by its behaviour: reads return what was written under the same value of this column."""
         log, shared, reads, writes = self.log, self.shared(), self.rows("read"), self.rows("write")
         value = log.named("argument") or max(reversed(shared), key=lambda p: len(log.labels(p, writes)), default="")
         given, got = self.bodies() or (value, value)
@@ -219,13 +224,13 @@ class _Calls:
             if path in (given, got) or {*words(path)} & {"client", "thread", "worker", "node", "session"}:
                 continue
             written, known = set(pairs(path, given, writes)), log.labels(given, writes)
-            found = [pair in written for pair in pairs(path, got, reads) if pair[1] in known]
+            hits = [pair in written for pair in pairs(path, got, reads) if pair[1] in known]
             telling = len(log.labels(path, reads)) > 1 or "id" in words(path)
-            if found and telling and log.present(path)[reads | writes].all():
-                shares[path] = sum(found) / len(found)
+            if hits and telling and log.present(path)[reads | writes].all():
+                shares[path] = sum(hits) / len(hits)
         return max((path for path in shares if shares[path] > 0.9), key=shares.__getitem__, default=None)
 
-    def leave_out_chatter(self, key: str | None, op: str | None) -> None:
+    def ignore_other_lines(self, key: str | None, op: str | None) -> None:
         """Ignores lines that are no calls, and unknown calls that touch no key, such as health checks."""
         log, column = self.log, self.log.table.column(self.f)
         idle = [w for w in self.names if key and not meaning(w, CALLS) and not log.labels(key, column.among([w]))]
@@ -235,25 +240,27 @@ class _Calls:
             log.only.setdefault(op or self.f, ["*"])
 
     def times(self) -> dict[str, str]:
-        """The columns for two of start, end and duration; or for the end alone."""
+        """Returns the columns for two of start, end and duration, or for the end alone."""
         log = self.log
-        start, end, lasted, time = (log.take(log.moment(r, self.rows())) for r in ("start", "end", "duration", "time"))
+        start, end, lasted, time = (
+            log.take(log.time_column(r, self.rows())) for r in ("start", "end", "duration", "time")
+        )
         if not (end or lasted) and not self.phase and (pair := self.interval(start or time)):
             return {"start": log.take(pair[0]), "end": log.take(pair[1])}
         vague = lasted and not end and words(lasted)[0] == "response"
         if start and lasted and vague and (self.in_ns(lasted, start) >= self.in_ns(start))[log.present(lasted)].all():
-            end, log.units[lasted] = lasted, log.units[start]  # a "response time" may be a moment
+            end, log.units[lasted] = lasted, log.units[start]  # a "response time" may be a timestamp
         if start and (end or (time and not lasted)):
             return {"start": start, "end": end or str(time)}
-        if not (moment := start or end or time):
+        if not (stamp := start or end or time):
             return {}
         if not lasted:
-            return {"start": time, "end": end} if time and end else {"end": moment}
-        begins = start or (not end and self.stamped_at_start(moment, lasted))
-        return {"start" if begins else "end": moment, "duration": lasted}
+            return {"start": time, "end": end} if time and end else {"end": stamp}
+        begins = start or (not end and self.stamped_at_start(stamp, lasted))
+        return {"start" if begins else "end": stamp, "duration": lasted}
 
     def interval(self, known: str | None) -> tuple[str, str] | None:
-        """Two columns of times whose names say nothing: in every row the second is a little later than the first."""
+        """Finds two columns of times, whatever their names, where the second is always a little after the first."""
         log, rows = self.log, self.rows()
         paths = [p for p in log.units if (p == known or p not in log.used) and log.present(p)[rows].all()]
         paths = [p for p in paths if all(rank(p, role) is None for role in ("argument", "op", "offset", "expected"))]
@@ -265,8 +272,10 @@ class _Calls:
         return None
 
     def stamped_at_start(self, time: str, lasted: str) -> bool:
-        """Whether a line's one time is the start of its call, by which reading fits the log better: a client calls
-        one thing at a time, and lines are written as calls end."""
+        """Whether a line's only time is the start of its call.
+
+        The better reading is the one in which a client's calls overlap less, and lines are written as calls end.
+        """
         log = self.log
         rows = np.flatnonzero(self.rows() & log.present(time) & log.present(lasted))
         at, took = (self.in_ns(path)[rows] for path in (time, lasted))
@@ -282,60 +291,60 @@ class _Calls:
         return jmeter or misfits(at, at + took) < misfits(at - took, at)
 
     def in_ns(self, path: str, like: str = "") -> Any:
-        """A column of times, in its own unit or in that of another column."""
+        """Converts a column of times to ns, using its own unit or that of the column `like`."""
         column = self.log.table.column(path)
         times = nanoseconds(column, self.log.units[like or path])
         return times.to_numpy(zero_copy_only=False).astype(np.float64)[column.codes]
 
     @cached_property
     def statuses(self) -> list[str]:
-        """The columns that say how calls ended, perhaps among the answers of reads."""
+        """The columns that say how calls ended. They may also hold the results of reads."""
         log, changes = self.log, ~self.rows(*ANSWERED)
-        found = [path for path in log.free() if rank(path, "outcome") is not None]
-        found = [path for path in found if any(map(outcome_of, log.labels(path, changes) or log.words(path)))]
+        paths = [path for path in log.free() if rank(path, "outcome") is not None]
+        paths = [path for path in paths if any(map(outcome_of, log.labels(path, changes) or log.words(path)))]
         changes &= log.present(self.f)
-        numbers = [p for p in found if any(t.isdecimal() and not outcome_of(t) for t in log.labels(p, changes))]
-        return sorted((p for p in found if p not in numbers), key=lambda path: rank(path, "outcome") or 0)
+        numbers = [p for p in paths if any(t.isdecimal() and not outcome_of(t) for t in log.labels(p, changes))]
+        return sorted((p for p in paths if p not in numbers), key=lambda path: rank(path, "outcome") or 0)
 
     def is_mixed(self, status: str) -> bool:
-        """Whether a column has the answers of reads, and the outcomes of other calls."""
+        """Whether a column has the results of reads as well as the outcomes of other calls."""
         read = self.log.labels(status, self.rows(*ANSWERED) | ~self.log.present(self.f))
         return rank(status, "answer") is not None and any(not outcome_of(text) for text in read)
 
     def outcome(self, phase: str | None) -> list[dict[str, Any]]:
-        """Sources for how a call ended. An error that the log does not explain may have taken effect."""
-        log, made = self.log, list[dict[str, Any]]()
+        """Returns the sources for a call's outcome. A call with an unexplained error may have taken effect."""
+        log, sources = self.log, list[dict[str, Any]]()
         if error := log.take(log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()])):
             fine = {text: "ok" for text in log.words(error) if MISSING.fullmatch(text) or not text}
-            made.append(log.source(error, values=fine, default="info"))
+            sources.append(log.source(error, values=fine, default="info"))
         elif not self.statuses and (level := log.named("level")):
             errors = [word for word in log.words(level) if word.lower() in word_list("error_levels")]
-            made += [{"constant": "info", "when": {log.take(level): errors}}] if errors else []
+            sources += [{"constant": "info", "when": {log.take(level): errors}}] if errors else []
         if status := next(iter(self.statuses), None):
             mixed = self.is_mixed(status)
             texts = [text for text in log.table.column(status).labels if not (mixed and text.isdecimal())]
-            known = {text: found for text in texts if (found := outcome_of(text))}
+            known = {text: meant for text in texts if (meant := outcome_of(text))}
             tries = self.words("cas", "acquire")
             if refused := [text for text in known if text.lower() in ("false", "failed") and tries]:
-                made.append({"constant": "fail", "when": {self.f: tries, status: refused}})
+                sources.append({"constant": "fail", "when": {self.f: tries, status: refused}})
             absent = list(filter(MISSING.fullmatch, known))
             if (self.rows("write", "cas") & log.table.column(status).among(absent)).any():
-                made.append({"constant": "fail", "when": {self.f: self.words("write", "cas"), status: absent}})
+                sources.append({"constant": "fail", "when": {self.f: self.words("write", "cas"), status: absent}})
             other = not phase and not mixed and not log.present(status)[self.rows()].all()
-            made.append(log.source(status, values=known, default="ok" if mixed else "info"))
-            made[-1] |= {"absent": "info"} if other and self.f != MEANING else {}
+            sources.append(log.source(status, values=known, default="ok" if mixed else "info"))
+            sources[-1] |= {"absent": "info"} if other and self.f != MEANING else {}
         log.used |= {path for path in self.statuses if not self.is_mixed(path)}
         if phase == self.f != MEANING and not any(_phase(word) == "invoke" for word in self.names):
-            return [{"constant": "invoke", "when": {phase: "*"}}, *made, {"constant": "ok"}]
+            return [{"constant": "invoke", "when": {phase: "*"}}, *sources, {"constant": "ok"}]
         if path := phase or (MEANING if self.f == MEANING and not self.member else None):
-            made.append(log.source(path, values={word: _phase(word) for word in log.words(path)}))
+            sources.append(log.source(path, values={word: _phase(word) for word in log.words(path)}))
             begins = [word for word in log.words(path) if _phase(word) == "invoke"]
             if status and log.labels(status, log.table.column(path).among(begins)):
-                made.insert(0, {"constant": "invoke", "when": {path: begins}})
-        return made
+                sources.insert(0, {"constant": "invoke", "when": {path: begins}})
+        return sources
 
     def values(self, key: str | None) -> tuple[str | None, list[dict[str, Any]], list[dict[str, Any]]]:
-        """The key, and sources for what was written and what came back."""
+        """Returns the key, and the sources for arguments and for results."""
         log, asked = self.log, self.rows(*ANSWERED, REPLY)
         changes, asked = self.rows() & ~asked & ~self.rows(*BOUNDS), asked | ~log.present(self.f)
         old = log.take(log.covering(self.rows("cas"), "expected", share=0.3))
@@ -355,13 +364,13 @@ class _Calls:
             variety = {path: len(log.labels(path, changes)) for path in reversed(self.shared())}
             argument = max((path for path in variety if variety[path] > 1), key=variety.__getitem__, default=None)
             answers += filter(None, [argument])
-        if asked.any():  # what only the others have, and what only the reads have
+        if asked.any():  # try the columns that only writes have, and those that only reads have
             argument = argument or next((path for path in log.free() if (log.present(path) == changes).all()), None)
             answers += [path for path in log.free() if (log.present(path) == asked).all()]
         written = log.labels(argument, changes) if argument else set()
         filled = [path for path in answers if log.labels(path, asked if asked.any() else changes)]
         first = log.table.texts.filter(self.rows(*ANSWERED))[:100].to_pylist()
-        answers = filled or (answers if any(map(NOTHING.search, first)) else [])
+        answers = filled or (answers if any(map(EMPTY_RESULT.search, first)) else [])
         answer = max(answers, key=lambda path: bool(log.labels(path, asked) & written), default=None)
         given = [{"list": [old, new], "when": {self.f: self.words("cas")}}] if old and new else []
         if argument and changes.any():
@@ -373,13 +382,13 @@ class _Calls:
         return key, given, [self.without(answer, nothing | {self.f: self.words("cas", "delete", "add", "remove")})]
 
     def without(self, path: str, words: dict[str, list[str]]) -> dict[str, Any]:
-        """A column as a source, except in rows with some words, if it has values there."""
+        """Returns a column as a source, excluding the rows with the given words if it has values there."""
         log = self.log
         unless = {name: some for name, some in words.items() if log.labels(path, log.table.column(name).among(some))}
         return log.source(path, unless=unless or None)
 
 
 def _phase(text: str) -> str:
-    """The kind of event that a word stands for; ``request completed`` is no request."""
+    """Returns the kind of event that a phrase stands for. ``request completed`` is not a request."""
     kinds = {KINDS.get(word) for word in split_words(text)}
     return next((kind for kind in ("info", "fail", "ok", "invoke") if kind in kinds), "info")

@@ -1,6 +1,6 @@
-"""Tests a draft against its own log, and writes a question at each line that the log does not bear out.
+"""Tests a draft against its own log, and adds a question to each line that the log does not support.
 
-A fault of the system touches a few lines. A wrong guess touches most of them, or leaves a pattern unexplained.
+A real fault in the system affects a few lines. A wrong guess affects most of them, or leaves a pattern unexplained.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from tracekit.mappings.mapping import MappingFile
 from tracekit.mappings.statements import BOUNDS
 from tracekit.mappings.templates import MEANING
 
-Cells = Sequence[str | None]
+Strings = Sequence[str | None]
 
 SAMPLE, STATES = 5000, 6
 BOTH = ("unsure", "unread")
@@ -32,11 +32,14 @@ OTHER_END = {"start": "end", "end": "start"}
 CLIENT = re.compile(r"(?i)client|thread|worker|session|conn|proc|\b[cptw]\d")
 MEASURES = word_list("measures")
 OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term")
-"""What the rules of a protocol compare events by."""
+"""The fields by which the rules of a protocol group events."""
 
 
 class Doubt(NamedTuple):
-    """sort: unsure, if a violation may be none; unread, if one may be missed. target: the line that it is about."""
+    """A question about the draft's line for `target`.
+
+    sort: "unsure" if a reported violation may be false, or "unread" if a violation may be missed.
+    """
 
     sort: str
     target: str
@@ -44,7 +47,7 @@ class Doubt(NamedTuple):
 
 
 def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list[str]:
-    """The lines of a draft, with each doubt above the line that it is about."""
+    """Inserts each question above the line of the draft that it concerns."""
     lines, trial = list(lines), _Trial(mapping, log)
     table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
     doubts = {(doubt.sort, doubt.target): doubt for doubt in trial.doubts()}
@@ -56,16 +59,17 @@ def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list
     return lines
 
 
-def _follows(cells: Cells, rows: Sequence[int], *causes: Cells) -> bool:
-    """Whether rows that agree in some columns agree in another one too."""
+def _is_determined(cells: Strings, rows: Sequence[int], *causes: Strings) -> bool:
+    """Whether rows that agree in the columns `causes` also agree in `cells`."""
     pairs = {(tuple(cause[k] for cause in causes), cells[k]) for k in rows}
     return len(pairs) == len(dict(pairs))
 
 
 class _Trial:
-    """The first rows of a log as a draft reads them.
+    """The first rows of a log, as a draft reads them.
 
-    of: the columns of the trace, as texts. spare: the columns of the log that the draft does not use.
+    of: the columns of the trace, as strings.
+    spare: the columns of the log that the draft does not use.
     """
 
     def __init__(self, mapping: MappingFile, log: LogColumns) -> None:
@@ -73,14 +77,14 @@ class _Trial:
         wanted = [~log.present(None), *(log.table.column(path).matching(some) for path, some in log.only.items())]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
-        kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]  # of each file
+        kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]  # per file
 
-        def cells(values: Values) -> Cells:
+        def cells(values: Values) -> Strings:
             return list(values.take(kept).texts().to_pylist())
 
         columns = mapped_columns(log.table, mapping.operation or mapping.events[0])
         self.targets, self.rows = set(columns), range(len(kept))
-        self.of = defaultdict[str, Cells](lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()})
+        self.of = defaultdict[str, Strings](lambda: [None] * len(kept), {t: cells(v) for t, v in columns.items()})
         used = {*mapping.layout.templates, *(path for source in mapping.sources for path in source.paths)}
         used |= {path.partition("[")[0] for path in used}
         self.spare = {path: cells(log.table.column(path)) for path in log.paths if path not in used}
@@ -117,7 +121,7 @@ class _Trial:
         return [k for k, text in enumerate(self.of[target]) if text in wanted]
 
     def events(self, target: str) -> list[int]:
-        """The rows that the rules about some objects examine."""
+        """Returns the rows that the rules about this kind of object examine."""
         if target == "lock.name":
             return self.where("name", "lock.grant", "lock.keep")
         return [k for k in self.rows if self.of[target][k] is not None]
@@ -130,18 +134,18 @@ class _Trial:
 
     @cached_property
     def reads_from(self) -> list[tuple[int, int]]:
-        """Each read with the last write of its value in an earlier line, else the first in a later one."""
-        writes, found = defaultdict(list), []
+        """Pairs each read with the last earlier write of its value, or else with the first later one."""
+        writes, pairs = defaultdict(list), []
         for k in self.where("f", "write"):
             writes[self.of["key"][k], self.value(k, "argument")].append(k)
         for k in self.succeeded("read"):
             value = self.value(k, "answer")
             if value and (some := writes[self.of["key"][k], value]):
-                found.append((k, some[max(bisect(some, k) - 1, 0)]))
-        return found
+                pairs.append((k, some[max(bisect(some, k) - 1, 0)]))
+        return pairs
 
-    def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Cells]]:
-        """The spare columns that divide some rows into groups, and name neither a server nor an amount."""
+    def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Strings]]:
+        """Yields the spare columns that split the rows into groups, and are neither a server nor an amount."""
         for path, cells in self.spare.items():
             known = any(rank(path, role) is not None for role in ("duration", "time", "to", "from", "thread"))
             server = words(path)[-1:] != ["id"] and rank(path, "process") is not None
@@ -150,7 +154,7 @@ class _Trial:
                 yield path, cells
 
     def clients(self) -> Iterator[Doubt]:
-        """Without starts or ids of calls, all depends on who makes one call at a time."""
+        """Without start times or call ids, everything depends on each client making one call at a time."""
         if self.targets & {"start", "duration", "op", "transaction"} or not self.where("f", "read", "cas"):
             return
         who, begun = self.of["process"], self.where("kind", "invoke")
@@ -163,22 +167,23 @@ class _Trial:
             yield Doubt("unsure", "process", "Does each process make one call at a time? If not, give a `duration`.")
 
     def repeated(self, target: str, rows: Sequence[int], word: str) -> list[int]:
-        """The rows in which a process says a word for the second time in a row."""
-        before, found = dict[object, str | None](), []
+        """Returns the rows in which a process logs a word twice in succession."""
+        before, repeats = dict[object, str | None](), []
         for k in rows:
             who = self.of["lock.holder"][k] or self.of["process"][k], self.of["lock.name"][k], self.of["lock.mode"][k]
-            found += [k] * (before.get(who) == self.of[target][k] == word)
+            repeats += [k] * (before.get(who) == self.of[target][k] == word)
             before[who] = self.of[target][k]
-        return found
+        return repeats
 
     def times(self) -> Iterator[Doubt]:
-        """Calls that are too long excuse any answer; calls that are shifted make right answers look wrong."""
+        """Calls that are too long excuse any result, and calls that are shifted make correct results look wrong."""
         took = [int(text) for text in self.of["duration"] if text]
         at = [int(text) for text in (*self.of["start"], *self.of["end"]) if text]
         if min(len(took), len(at)) > STATES and median(took) > (max(at) - min(at)) / 2:
             yield Doubt("unread", "duration", "Most calls last half of the run or longer. Are the units right?")
         target = "start" if "start" in self.targets else "end"
-        # A logger stamps a line when the call ends. A table may hold either time; only a client's turns would tell.
+        # A logger stamps a line when the call ends. A table may have either time, and without clients we cannot test
+        # it.
         named = any(rank(path, target) is not None for path in self.sources(target))
         untested = self.mapping.layout.kind == "csv" and self.is_anonymous and not named
         here, there = (self.reads_of_the_future(target, taken_as) for taken_as in (target, OTHER_END[target]))
@@ -188,23 +193,23 @@ class _Trial:
             )
 
     def reads_of_the_future(self, target: str, taken_as: str) -> int:
-        """How many reads end before their write begins, if a line's time is taken as its start, or its end."""
+        """Counts the reads that end before their write starts, if a line's time is taken as its start or end."""
         at, took = ([int(text or 0) for text in self.of[name]] for name in (target, "duration"))
         return sum(at[w] - at[r] > took[r if taken_as == "start" else w] for r, w in self.reads_from)
 
     def statements(self) -> Iterator[Doubt]:
-        """A transaction is judged by all of its statements, and a row by one value."""
+        """A transaction is judged by all of its statements, and a row by a single value."""
         if "transaction" not in self.targets:
             return
         if len(self.log.table) > self.log.present(MEANING).sum():
             for sort in BOTH:
                 yield Doubt(sort, "transaction", "Some lines have no meaning. Is one a statement, or its error?")
         fields = self.spare.get("field", ())
-        if not _follows(fields, [k for k, field in enumerate(fields) if field], self.of["key"]):
+        if not _is_determined(fields, [k for k, field in enumerate(fields) if field], self.of["key"]):
             yield Doubt("unsure", "key", "Statements use several fields of one row. Should the key `join` the `field`?")
 
     def outcomes(self) -> Iterator[Doubt]:
-        """A spare column may mark the calls that failed: nobody reads such writes, and such reads show nothing."""
+        """A spare column may mark failed calls. Nobody reads such writes, and such reads return nothing."""
         rows = self.succeeded(*filter(None, {*self.of["f"]}))
         if (len(rows) + 1) * 2 < len(self.events("f")) - len(self.where("kind", "invoke")):
             yield Doubt("unread", "outcome", "Most calls do not count as ok. Which words of the log mean success?")
@@ -212,22 +217,22 @@ class _Trial:
         for path, cells in self.dividers(rows):
             states = {cells[k] for k in rows}
             names = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
-            explained = any(_follows(cells, rows, self.of[target]) for target in ("f", "key", "process"))
+            explained = any(_is_determined(cells, rows, self.of[target]) for target in ("f", "key", "process"))
             if len(states) <= STATES and states - {cells[k] for k in effective} and not (names or explained):
                 yield Doubt("unsure", "outcome", f"Does `{path}` say whether a call took effect? Then map it.")
 
     def keys(self) -> Iterator[Doubt]:
-        """A spare column is part of the key if reads see only writes that agree with them in it."""
+        """A spare column is part of the key if reads see only writes that have the same value in it."""
         rows = self.where("f", "read", "write")
         for path, cells in self.dividers(rows):
             alike = [cells[read] == cells[write] is not None for read, write in self.reads_from]
             several = len({cells[read] for read, _ in self.reads_from}) > 1 or not alike
-            divides = several and all(cells[k] for k in rows) and not _follows(cells, rows, self.of["key"])
-            if divides and sum(alike) >= 0.9 * len(alike) and not _follows(cells, rows, self.of["f"]):
+            divides = several and all(cells[k] for k in rows) and not _is_determined(cells, rows, self.of["key"])
+            if divides and sum(alike) >= 0.9 * len(alike) and not _is_determined(cells, rows, self.of["f"]):
                 yield Doubt("unsure", "key", f"Is `{path}` the key, or part of it? Then map it; `join` takes several.")
 
     def values(self) -> Iterator[Doubt]:
-        """Most reads of a register show what somebody wrote."""
+        """Most reads of a register should return something that was written."""
         target = "answer" if self.mapping.operation else "value"
         odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
         if odd and self.where("f", "write"):
@@ -242,7 +247,7 @@ class _Trial:
                 yield Doubt(sort, target, "Most reads show nothing that was written. Which columns have the values?")
 
     def processes(self) -> Iterator[Doubt]:
-        """One process alone agrees with itself, or seems to contradict itself if it stands for several."""
+        """A single process trivially agrees with itself, and seems inconsistent if it really stands for several."""
         if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
             for sort in BOTH:
                 yield Doubt(sort, "process", "Are all lines about one process? If not, which column says who acts?")
@@ -252,14 +257,16 @@ class _Trial:
         who = self.of["process"]
         rows = self.where("raft.role", "leader") if target == "raft.term" else self.events(target)
         for path, cells in self.dividers(rows):
-            explained = any(_follows(cells, rows, self.of[cause]) for cause in (target, "name"))
-            explained |= _follows(cells, rows, who) and _follows(who, rows, cells)  # another name of the process
+            explained = any(_is_determined(cells, rows, self.of[cause]) for cause in (target, "name"))
+            explained |= _is_determined(cells, rows, who) and _is_determined(
+                who, rows, cells
+            )  # another name for the process
             if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
                 question = f"Do lines with another `{path}` mean another thing? Then map it, or select with `only`."
                 yield Doubt("unsure", target, question)
 
     def locks(self) -> Iterator[Doubt]:
-        """Each holder gets a lock and gives it back, in turns. If not, a message may lack its meaning."""
+        """A holder should alternate between acquiring and releasing. If not, some message may lack a meaning."""
         if any("{lock}" in template.text for template in self.log.templates) and "lock.name" not in self.targets:
             yield Doubt("unsure", "lock.name", "Only some templates name their lock. Is there more than one lock?")
         if all(self.of["name"]):
@@ -271,7 +278,7 @@ class _Trial:
             yield Doubt("unread", "name", "A process releases a lock that it never got. Does another message grant it?")
 
     def messages(self) -> Iterator[Doubt]:
-        """That messages arrive is seldom all that a log is about."""
+        """A log is seldom only about the delivery of messages."""
         if self.skips_values or self.where("kind", "internal"):
             question = "Only sends and receives are checked. Are there clocks, or fields of a protocol? Map them."
             yield Doubt("unread", "kind", question)

@@ -1,4 +1,4 @@
-"""What the columns and words of somebody's log may mean, by the names that logs use."""
+"""Guesses what a log's columns and values mean from their names. The words are in ``words.toml``."""
 
 from __future__ import annotations
 
@@ -21,74 +21,74 @@ def word_list(name: str) -> tuple[str, ...]:
 
 
 COLUMNS: Mapping[str, str] = _WORDS["columns"]
-"""For each role the names of columns that may have it, the likelier first."""
+"""For each role, the names of columns that may have it, most likely first."""
 
 KINDS = _meanings("kinds")
 CALLS = _meanings("calls")
 ANSWERED = ("read", "dequeue", "generate")
-"""Calls that are made for their answers."""
+"""The calls whose purpose is their result."""
 REPLY = "reply"
-"""The meaning of a message that answers a call without naming it."""
+"""The meaning of a message that responds to a call without naming it."""
 TIMELESS = {"enqueue", "dequeue", "ack", "nack", "generate"}
-"""Calls whose answers are wrong or right however long they took: nothing comes out of a queue twice."""
+"""The calls that can be judged without times. For example, nothing may come out of a queue twice."""
 ROLES = _meanings("roles")
 FLAGS = _meanings("flags")
 DECISIONS = _meanings("decisions")
 UNDECIDED = _meanings("undecided")
 RAFT_EVENTS = _meanings("raft_events")
 NOBODY = word_list("nobody")
-"""How logs write that a vote was given to no process."""
+"""How logs write a vote for no process."""
 VOTES = _meanings("votes")
 LOCK_MODES = _meanings("lock_modes")
 MODE_IN_NAME = r"(?i)(?:read|shared)[_-]?lock[_-]?[a-z]+ed$"
-"""The name of a reader's event: ``read_lock_acquired``."""
+"""Matches the name of a reader's event, such as ``read_lock_acquired``."""
 LEADERS = {"leader": "lock.keep", "follower": "lock.expire"}
-"""Whoever leads holds one lock; who follows has it no more, and takes it from nobody."""
+"""Leadership as a lock: a leader holds it, and a follower has lost it without taking it from anyone."""
 REPLICAS = _meanings("replicas")
 OUTCOMES = _meanings("outcomes")
-"""A call that "failed" may have timed out after it took effect; only a refusal certainly had none."""
+"""A call that "failed" may have timed out after taking effect. Only a refusal certainly had no effect."""
 MISSING = re.compile(r"(?i)404|\W?(?:nil|null|none|empty|miss(?:ing)?|.*not.?found|\w*no.?(?:such.?)?key)\W?")
-"""How logs say that a key has no value."""
+"""Matches the ways in which logs say that a key has no value."""
 _ENTRY = r"\W?[\w.-]+\W?[:=] ?\d+"
 CLOCK = rf"\{{{_ENTRY}\}}|[\[(<{{] ?(?:{_ENTRY}(?:, ?{_ENTRY})+|\d+(?:(?:, ?| )\d+)+) ?[\])}}>]"
-"""How people print vector clocks."""
+"""Matches the ways in which people print vector clocks."""
 
 
-MOST_PARTS = 3
-"""Of a word that means something: ``rpc_out``; what is longer is a text, or one word: ``SendAppendEntriesRequest``."""
+MAX_PARTS = 3
+"""A value with more parts than ``rpc_out`` has is prose, unless it is one word like ``SendAppendEntriesRequest``."""
 
 
 def words(name: str) -> list[str]:
-    """``msg.clientID`` as client, id: the words of the last part of a path, or of a value."""
+    """Returns the words of a value, or of the last part of a path: ``msg.clientID`` gives client, id."""
     before, _, last = re.sub(r"\[.*", "", name).replace("@", "at").rpartition(".")
-    if last in ("id", "name", "ip"):  # of what?
+    if last in ("id", "name", "ip"):  # these need the previous part to mean anything
         last = f"{before.rpartition('.')[2]}_{last}"
     return split_words(last)
 
 
 def split_words(text: str) -> list[str]:
-    """``lockAcquired`` and ``LOCK_ACQUIRED`` as lock, acquired."""
+    """Splits ``lockAcquired`` or ``LOCK_ACQUIRED`` into lock, acquired."""
     return [word.lower() for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+", text)]
 
 
 def outcome_of(text: str) -> str | None:
-    """ok, fail or info, if a word or an HTTP status says how a call ended."""
+    """Returns ok, fail or info if a word or an HTTP status says how a call ended."""
     if MISSING.fullmatch(text) or text.lower() in word_list("succeeded"):
         return "ok"
     if re.fullmatch(r"[2-5]\d\d", text):
         return "ok" if text < "300" and text != "202" else "fail" if "400" <= text < "430" and text != "408" else "info"
-    found = {OUTCOMES.get(word) for word in split_words(text)}
-    return next((outcome for outcome in ("info", "fail", "ok") if outcome in found), None)
+    outcomes = {OUTCOMES.get(word) for word in split_words(text)}
+    return next((outcome for outcome in ("info", "fail", "ok") if outcome in outcomes), None)
 
 
 def meaning(word: str, table: Mapping[str, str]) -> str | None:
-    """What a value means: the whole word, or the first part of it that says something."""
+    """Looks up a value as a whole word, or else by its first known part."""
     parts = words(word) or [word.lower()]
-    if len(parts) > MOST_PARTS and not word.isalpha():
+    if len(parts) > MAX_PARTS and not word.isalpha():
         return None
-    if found := table.get("".join(parts)):
-        return found
-    # A word beside a number is a name: tx-17
+    if known := table.get("".join(parts)):
+        return known
+    # A word next to a number, as in tx-17, is a name.
     return (
         next((table[part] for part in parts if len(part) > 1 and part in table), None)
         if word.isalpha() or not re.search(r"\d", word)
@@ -97,21 +97,21 @@ def meaning(word: str, table: Mapping[str, str]) -> str | None:
 
 
 def rank(path: str, role: str) -> int | None:
-    """How likely a column's name has the role, 0 the likeliest; None: it does not speak for it."""
+    """Ranks how well a column's name suggests a role. 0 is best, and None means not at all."""
     if role.startswith("raft.") and {"msg", "message", "rpc", "request"} & set(path.lower().split(".")[:-1]):
-        return None  # what a message says is not the state of the process
+        return None  # a field of a message is not the state of the process
     names, parts = COLUMNS[role].split(), words(path)
     if role == "lock.name" and len(parts) > 1 and (parts[0] not in names or parts[-1] not in ("name", "id", "key")):
-        return None  # neither thread_name nor lock_wait
+        return None  # excludes thread_name and lock_wait
     if role == "key" and parts[1:] and parts[-1] in ("value", "version", "count", "size", "type", "status", "state"):
-        return None  # item_version is no item
+        return None  # item_version is not an item
     if role == "message" and len(parts) > 1 and parts[-1] in ("id", "uuid"):
-        return len(names)  # of whatever is sent: job_id
-    # A unit behind the name says nothing of the role: took_ms.
+        return len(names)  # the id of whatever is sent, such as job_id
+    # A unit after the name, as in took_ms, says nothing about the role.
     whole = "".join(parts[:-1] if len(parts) > 1 and parts[-1] in UNIT_WORDS else parts)
     depth = path.count(".") * 3
     if whole in names:
-        within = words(path.rpartition(".")[0])[-1:]  # of output.value the output says more
+        within = words(path.rpartition(".")[0])[-1:]  # in output.value, "output" is more informative
         return names.index(within[0] if within and within[0] in names else whole) + depth * (not set(within) & {*names})
     inside = [names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2]
     return min(inside) + len(names) + depth if inside and ("." not in role or role == "lock.name") else None
@@ -134,14 +134,14 @@ TIMES = (
     (r"\d\d:\d\d:\d\d\.\d+", "%H:%M:%S.%f"),
     (r"\d\d:\d\d:\d\d,\d+", "%H:%M:%S,%f"),
     (r"\d\d:\d\d:\d\d", "%H:%M:%S"),
-    (r"1[2-9]\d{8}(?:\.\d+)?", "s"), (r"1[2-9]\d{11}(?:\.\d+)?", "ms"),  # since 1970, of the years 2008 to 2033
+    (r"1[2-9]\d{8}(?:\.\d+)?", "s"), (r"1[2-9]\d{11}(?:\.\d+)?", "ms"),  # since 1970, for the years 2008 to 2033
     (r"1[2-9]\d{14}", "us"), (r"1[2-9]\d{17}", "ns"),
 )  # fmt: skip
-"""How texts tell times, with the unit that a mapping has for it."""
+"""The formats of times, each with the `unit` that a mapping uses for it."""
 
 
 def unit_of(path: str, texts: Iterable[str]) -> str | None:
-    """The unit of a column of times or durations; None where its texts are none, or do not say."""
+    """Returns the unit of a column of times or durations, or None if its values are neither."""
     sample = [text for text in texts if text][:50]
     for expression, unit in TIMES:
         if sum(bool(re.fullmatch(expression, text)) for text in sample) > 0.8 * len(sample):

@@ -1,4 +1,4 @@
-"""Drafts a mapping from a log itself: how it is written, what its columns mean, and how much of it that understands."""
+"""Drafts a mapping from a log: how it is written, what its columns mean, and how much of it the draft understands."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from tracekit.mappings.drafts.meanings import tables_of
 from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
 from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import Layout, parse_mapping
-from tracekit.mappings.rows import DELIMITERS, FILE, PAIRS, PATH, TITLE, Table, read_table, stem
+from tracekit.mappings.rows import DELIMITERS, FILE, MAX_TITLE_LINES, PAIRS, PATH, Table, read_table, stem
 from tracekit.mappings.shipped import FORMATS
 from tracekit.mappings.templates import compile_template
 from tracekit.trace.columns import numbers_of
@@ -43,14 +43,14 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary import summarize
 
-ENOUGH = 1 << 24
-LONG = 1 << 12
-"""Characters from which on a line is none that a log has, unless it is JSON; to look for words in it takes for ever."""
+MAX_BYTES = 1 << 24
+MAX_LINE = 1 << 12
+"""Longer lines are skipped unless they are JSON, because searching them for words would take too long."""
 SAMPLE, DEPTH, PATHS, SHOWN = 2000, 3, 120, 3
 RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
-"""What psql draws below the names of columns, and writes at the end."""
-NOTHING = word_list("no_value")
-"""Texts that stand for no value."""
+"""Matches the rule that psql draws below its header, and its closing row count."""
+NO_VALUE = word_list("no_value")
+"""Strings that mean "no value"."""
 NO_CHECK = """\
 # No check can use this draft yet: tracekit did not recognise what the log is about.
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
@@ -58,14 +58,14 @@ NO_CHECK = """\
 
 @immutable_value
 class Draft:
-    """A mapping for a log.
+    """A drafted mapping.
 
     Attributes
     ----------
-    text: TOML, with comments that say what was found.
-    kind: what a line of the log is: ``one line an operation``.
-    understood, total: rows.
-    apart: whether each log has processes of its own, as those of one run have.
+    text: the TOML, with comments that say what was found.
+    kind: what a line of the log represents, such as ``one line an operation``.
+    understood, total: numbers of rows.
+    apart: whether no process appears in two logs, as is so for the logs of one run.
     """
 
     text: str
@@ -76,17 +76,17 @@ class Draft:
 
 
 def draft(paths: Sequence[Path]) -> Draft:
-    """A mapping for logs of one kind: one that ships with tracekit where that fits, else a new one.
+    """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a new one.
 
-    Of large logs only the beginning is read.
+    Only the start of a large log is read.
 
     Raises
     ------
-    TracekitError: TK210 where no row can be understood as an event; TK1xx and TK2xx for a file that cannot be read.
+    TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be read.
     """
     with collector_paused():
-        logs = {path: _beginning(sys.stdin.buffer.read() if str(path) == "-" else read_bytes(path)) for path in paths}
-        if len(kinds := _grouped(logs)) > 1:
+        logs = {path: _sample(sys.stdin.buffer.read() if str(path) == "-" else read_bytes(path)) for path in paths}
+        if len(kinds := _group(logs)) > 1:
             raise TracekitError(
                 "TK210", "one mapping cannot read logs of several kinds", at=str(kinds[1][0]),
                 found="; ".join(listed([path.name for path in kind]) for kind in kinds),
@@ -94,24 +94,24 @@ def draft(paths: Sequence[Path]) -> Draft:
             )  # fmt: skip
         for known in FORMATS:
             try:
-                found = _read(logs, known.example)
+                traces = _read(logs, known.example)
             except TracekitError:
                 continue
-            if all(trace.set_aside.count * 100 < len(trace) for trace in found):
-                return _described(paths, found, known.example, f"a log for --from {known.name}")
-        body, kind = _drafted(list(logs), list(logs.values()))
+            if all(trace.set_aside.count * 100 < len(trace) for trace in traces):
+                return _annotate(paths, traces, known.example, f"a log for --from {known.name}")
+        body, kind = _draft_body(list(logs), list(logs.values()))
         try:
-            return _described(paths, _read(logs, body), body, kind)
+            return _annotate(paths, _read(logs, body), body, kind)
         except TracekitError as error:
-            raise _nothing(paths[0], error.summary) from None
+            raise _no_draft(paths[0], error.summary) from None
 
 
 def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
-    """The logs that one mapping may read: those in JSON, those in text, and tables with the same columns."""
-    return _grouped({path: _beginning(read_bytes(path)) for path in paths})
+    """Groups the logs that one mapping could read: JSON, text, and tables with the same columns."""
+    return _group({path: _sample(read_bytes(path)) for path in paths})
 
 
-def _grouped(logs: Mapping[Path, bytes]) -> list[list[Path]]:
+def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
     kinds: dict[tuple[str, ...], list[Path]] = {}
     for path, data in logs.items():
         if lines := [line.strip() for line in data[: 1 << 16].decode("utf-8", "replace").splitlines() if line.strip()]:
@@ -127,30 +127,30 @@ def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
         try:
             traces.append(read_with(path, parsed, data))
         except TracekitError as error:
-            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):  # an idle process is no mistake
+            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):  # an idle process is not a mistake
                 raise
     return traces
 
 
-def _beginning(data: bytes) -> bytes:
-    """The first lines, as many as show what a log is; those that are no such lines are empty."""
-    lines = (data if len(data) <= ENOUGH else data[: max(data.rfind(b"\n", 0, ENOUGH), 0)]).split(b"\n")
-    return b"\n".join(line if len(line) <= LONG or _json(line) is not None else b"" for line in lines)
+def _sample(data: bytes) -> bytes:
+    """Returns enough lines to show what a log is, with overlong lines blanked."""
+    lines = (data if len(data) <= MAX_BYTES else data[: max(data.rfind(b"\n", 0, MAX_BYTES), 0)]).split(b"\n")
+    return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in lines)
 
 
-def _nothing(path: Path, found: str) -> TracekitError:
+def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
         "TK210", "no mapping could be drafted for the log", at=str(path), found=found,
         want="rows that say who did what", help="tracekit explain mapping shows how to write one",
     )  # fmt: skip
 
 
-def _described(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
-    """The mapping below comments that say what it makes of the logs."""
+def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
+    """Puts comments above the mapping that say how it reads the logs."""
     understood = sum(len(np.unique(line.values)) for trace in traces if (line := trace.get("line")) is not None)
     missed = [aside for trace in traces for aside in trace.set_aside.first]
     missed = [aside for aside in missed if skip_kind(aside.reason) is not SkipKind.IGNORED]
-    of_fields = {aside.reason for aside in missed if aside.field}  # a field is missing, its row is there
+    of_fields = {aside.reason for aside in missed if aside.field}  # skipped fields do not count as skipped rows
     total = understood + sum(
         number
         for trace in traces
@@ -160,16 +160,18 @@ def _described(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: 
     processes = [name for trace in traces for name in trace.processes]
     apart = len(set(processes)) == len(processes)
     names = listed([path.name for path in paths])
-    told = [f"Drafted from {names}: {kind}. Understood: {understood:,} of {count(total, 'line')}, such as"]
+    comments = [f"Drafted from {names}: {kind}. Understood: {understood:,} of {count(total, 'line')}, such as"]
     events = [(trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))]
     events.sort(key=lambda event: event[2] is None)
-    told += [f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}" for trace, row, text in events[:SHOWN]]
+    comments += [
+        f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}" for trace, row, text in events[:SHOWN]
+    ]
     if missed:
-        told += [
+        comments += [
             "Not understood, such as",
             *(f"  {aside.place}  {aside.reason}: {aside.text}" for aside in missed[:SHOWN]),
         ]
-    return Draft("\n".join([*(f"# {clean(line)}" for line in told), "", body]), kind, understood, total, apart)
+    return Draft("\n".join([*(f"# {clean(line)}" for line in comments), "", body]), kind, understood, total, apart)
 
 
 def _event(trace: Trace, row: int) -> str | None:
@@ -179,40 +181,40 @@ def _event(trace: Trace, row: int) -> str | None:
     return text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
 
 
-def _drafted(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:
-    """The mapping without its comments, and what a line of the logs is; by the first layout that a check can use."""
+def _draft_body(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:
+    """Returns the mapping's body and what a line represents, for the first layout that a check can use."""
     beginnings = [strip_colours(log[: 1 << 22]).decode("utf-8", "replace").splitlines() for log in logs]
     some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
     lines = [line for line in some if line.strip()]
     if not lines or is_binary(logs[0]):
-        raise _nothing(files[0], first_line(logs[0]))
+        raise _no_draft(files[0], first_line(logs[0]))
     fallback = None
     for written, paths in _layouts(files[0], lines):
-        found = _with_layout(files, logs, written, paths)
-        if found and found.answered:
-            return "\n".join([*found.lines, ""]), found.kind
-        fallback = fallback or found
+        tables = _with_layout(files, logs, written, paths)
+        if tables and tables.checkable:
+            return "\n".join([*tables.lines, ""]), tables.kind
+        fallback = fallback or tables
     if fallback is None:
-        raise _nothing(files[0], shorten(lines[0]))
+        raise _no_draft(files[0], shorten(lines[0]))
     return "\n".join([*fallback.lines, "", NO_CHECK, ""]), fallback.kind
 
 
 def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str]) -> Tables | None:
-    """The whole mapping, if the logs are written so."""
-    layout, rejects = _parsed(written), Rejects("")
-    if layout.kind == "csv" and not layout.columns:  # a table's header stands there once
+    """Drafts the whole mapping, assuming that the logs have this layout."""
+    layout, rejects = _parse_layout(written), Rejects("")
+    if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
     data = b"\n".join(logs)
     table = read_table(data, layout, files[0], paths, rejects)
     if not len(table):
         return None
-    top = _without_nothing(table)
+    top = _remove_absent(table)
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
     of = np.searchsorted(begins, table.lines - 1, side="right") - 1
     file = FILE if len(set(map(stem, files))) == len(files) else PATH
     table.columns[file] = Values.of(of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files])
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
-    table.columns |= {name: _deduplicated(table.column(name)) for name in columns}
+    table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     tables, log = tables_of(LogColumns(table, columns, of, file))
     if layout.kind == "jsonl" and any(aside.text.lstrip()[:1] != "{" for aside in rejects.first):
         top.append("ignore = '^\\s*[^{\\s]'    # lines that are no JSON")
@@ -225,22 +227,22 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
         top.append("one_recorder = true    # the lines are in the order of their events")
     if only := {name: "*" if words == ["*"] else words for name, words in log.only.items()}:
         top.append(f"only = {inline(only)}    # other lines are ignored")
-    lines = [*top, *([""] if top else []), *written, *tables.lines, *_unused(log, tables)]
+    lines = [*top, *([""] if top else []), *written, *tables.lines, *_list_unused(log, tables)]
     with suppress(TracekitError):  # reading the log with the draft will report it
         lines = with_doubts(lines, parse_mapping("\n".join(lines), Path("draft.toml")), log)
     return replace(tables, lines=lines)
 
 
-def _deduplicated(values: Values) -> Values:
-    """With one code for equal numbers; readers save that work where most numbers differ."""
+def _deduplicate(values: Values) -> Values:
+    """Gives equal numbers the same code. Readers skip that work if most numbers differ."""
     if isinstance(values.distinct, list) or values.is_text:
         return values
     encoded = values.distinct.take(pa.array(values.codes, mask=~values.present)).dictionary_encode()
     return Values(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
 
 
-def _unused(log: LogColumns, tables: Tables) -> list[str]:
-    """Comments on the columns that vary and got no meaning: a key or a process among them changes the verdict."""
+def _list_unused(log: LogColumns, tables: Tables) -> list[str]:
+    """Lists the columns that vary but got no meaning. A key or a process among them would change the verdict."""
     text = "\n".join(tables.lines)
     left = [path for path in log.free() if inline(path) not in text and len(log.table.column(path).distinct) > 1]
     seen = {path: ", ".join(shorten(value, 20) for value in log.table.column(path).labels[:SHOWN]) for path in left[:8]}
@@ -249,38 +251,38 @@ def _unused(log: LogColumns, tables: Tables) -> list[str]:
 
 
 def _are_chatter(data: bytes, log: LogColumns) -> bool:
-    """Whether no line that the pattern leaves out holds a message that means something."""
+    """Whether none of the lines that the pattern misses contains a meaningful message."""
     read = set(log.table.lines.tolist())
     others = [line.decode("utf-8", "replace") for k, line in numbered_lines(data) if k not in read]
     anywhere = [compile_template(f"... {template.text}", template.meaning) for template in log.templates]
     return bool(anywhere) and not any(t.expression.found_in(pa.array(others, pa.string())).any() for t in anywhere)
 
 
-def _without_nothing(table: Table) -> list[str]:
-    """Takes texts that stand for no value out of a table of texts, and says so."""
+def _remove_absent(table: Table) -> list[str]:
+    """Removes the strings that mean "no value" from an untyped table, and returns the line that declares them."""
     if table.typed:
         return []
-    found = [text for text in NOTHING if any(text in table.column(name).labels for name in table.names())]
-    table.columns = {path: values.only(~values.among(found)) for path, values in table.columns.items()}
-    return [f"absent = {orjson.dumps(found).decode()}"] if found else []
+    markers = [text for text in NO_VALUE if any(text in table.column(name).labels for name in table.names())]
+    table.columns = {path: values.only(~values.among(markers)) for path, values in table.columns.items()}
+    return [f"absent = {orjson.dumps(markers).decode()}"] if markers else []
 
 
 def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """How the log may be written, as TOML, and the paths of its columns where they may be nested."""
+    """Returns the log's possible layouts, each as TOML with the paths of its columns if they may be nested."""
     some = lines[:SAMPLE]
     if lines[0].lstrip()[:1] in ("[", "{") or sum(line.lstrip()[:1] == "{" for line in some) * 2 > len(some):
         texts = read_table("\n".join(lines).encode(), Layout("jsonl"), path, [], Rejects("")).texts[:SAMPLE].to_pylist()
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
             return [([], list(dict.fromkeys(path for row in objects for path in _paths(row)))[:PATHS])]
-    if max(map(len, lines)) > LONG:
-        raise _nothing(path, shorten(lines[0]))
+    if max(map(len, lines)) > MAX_LINE:
+        raise _no_draft(path, shorten(lines[0]))
     cells = [line for line in some if not re.search(RULED, line)]
-    for title in range(min(TITLE, len(cells) - 1)):
+    for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
         if names := _header(cells[title:]):
             ruled = [f"ignore = '{RULED}'    # lines around the table", ""] * (len(cells) < len(some))
             return [([*ruled, "[csv]", ""], names)]
-    found = _aligned(cells) + _without_header(cells)
+    layouts = _aligned_layout(cells) + _without_header(cells)
     for pattern in patterns_of(lines):
         quotes = "'''" if "'" in pattern else "'"
         groups = re.findall(r"\(\?<(\w+)>", pattern)
@@ -288,12 +290,12 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
         if pattern.endswith(JSON):
             inner = (path for line in some for path in _paths({"json": line[line.find("{") :]}))
             paths = [path for path in dict.fromkeys([*groups, *inner]) if path != "json"][:PATHS]
-        found.append((["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths))
-    return found
+        layouts.append((["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths))
+    return layouts
 
 
-def _aligned(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """The layout of a table with a header, and with spaces between its cells."""
+def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """Returns the layout of a table with a header and spaces between its cells, if the lines are one."""
     names = lines[0].removeprefix("#").split() if lines else []
     named = len(set(names)) == len(names) > 2 and all(re.fullmatch(r"[A-Za-z_]+", name) for name in names)
     if not named or not all(len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]):
@@ -303,7 +305,7 @@ def _aligned(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
 
 
 def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """The layout of a table, if all lines have the same number of short cells."""
+    """Returns the layout of a table if all lines have the same number of short cells."""
     for delimiter in DELIMITERS:
         rows = [[cell.strip() for cell in line.split(delimiter)] for line in lines]
         alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
@@ -313,13 +315,13 @@ def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
     return []
 
 
-def _parsed(written: Sequence[str]) -> Layout:
+def _parse_layout(written: Sequence[str]) -> Layout:
     events = ["[event]", 'process = "x"', 'kind = "x"']
     return parse_mapping("\n".join([*written, *events]), Path("draft.toml")).layout
 
 
 def _header(lines: Sequence[str]) -> list[str]:
-    """The names of columns, if the first line has some and most others have as many cells."""
+    """Returns the column names if the first line has some and most other lines have as many cells."""
     if re.search(r"\d\d", lines[0]):
         return []
     rows = list(csv.reader(lines, delimiter=max(DELIMITERS, key=lines[0].count), skipinitialspace=True))
@@ -336,7 +338,7 @@ def _json(text: str | bytes) -> Any:
 
 
 def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:
-    """The columns of an object, also of one within a text. Numbers by process or by account are one column."""
+    """Yields an object's columns, even inside strings. Numbers keyed by process or account form one column."""
     for name, written in row.items():
         value = _json(written) if isinstance(written, str) and written.startswith('{"') else written
         numbers = isinstance(value, dict) and value and all(type(number) is int for number in value.values())

@@ -1,4 +1,4 @@
-"""The columns of somebody's log: which of them speaks for what, and how a mapping names it."""
+"""A log's columns while a mapping is drafted: which role each may have, and how to write it in the mapping."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
 from tracekit.mappings.drafts.guesses import UNIT_WORDS, meaning, rank, unit_of, words
 from tracekit.mappings.drafts.shapes import PROCESS
-from tracekit.mappings.mapped import words_of
+from tracekit.mappings.mapped import count_values
 from tracekit.mappings.rows import FILE, Table
 from tracekit.mappings.templates import MEANING, Template
 
 PathT = TypeVar("PathT", bound=str | None)
 
 RARE = 0.1
-"""Share of the rows that have a column, below which another log of the same system may lack it."""
+"""If fewer than this share of rows have a column, another log of the same system may lack it."""
 FEW = 50
-"""Distinct values that a column of words may have."""
+"""A column of words has at most this many distinct values."""
 SHOWN, WIDTH = 3, 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
 
@@ -38,13 +38,13 @@ class Tables:
 
     Attributes
     ----------
-    kind: what a line of the log is: ``one line an operation``.
-    answered: whether the log has what a check needs to answer.
+    kind: what a line of the log represents, such as ``one line an operation``.
+    checkable: whether the log has what a check needs to reach a verdict.
     """
 
     kind: str
     lines: list[str]
-    answered: bool = True
+    checkable: bool = True
 
 
 @dataclass
@@ -53,12 +53,12 @@ class LogColumns:
 
     Attributes
     ----------
-    paths: the columns that may still have one.
-    log: shape (n,): which log each row comes from.
-    file: the column that tells the logs apart.
-    templates: of the log's messages; they made the column `MEANING` and those of their slots.
-    only, ignore: the words of columns that make a row an event, or none.
-    one_recorder: whether the order of the lines is to count as that of the events.
+    paths: the columns that can be given a meaning.
+    log: shape (n,): the file that each row comes from.
+    file: the column that tells the files apart.
+    templates: those of the log's messages. They created the column `MEANING` and the columns of their slots.
+    only, ignore: by column, the values that select rows as events, or exclude them.
+    one_recorder: whether line order is to count as event order.
     """
 
     table: Table
@@ -72,44 +72,45 @@ class LogColumns:
     one_recorder: bool = False
 
     def present(self, path: str | None) -> Bool:
-        """The rows that have a column."""
+        """Returns which rows have a value in a column."""
         return self.table.column(path).present if path else np.zeros(len(self.table), np.bool_)
 
     def meant(self, *meanings: str) -> Bool:
-        """The rows whose templates have one of some meanings."""
+        """Returns which rows match a template with one of the meanings."""
         return self.table.column(MEANING).among(meanings) if self.templates else self.present(None)
 
     def labels(self, path: str, rows: Bool) -> set[str]:
-        """The texts of a column in some rows."""
+        """Returns a column's distinct values in the given rows."""
         return set(self.table.column(path).only(rows).labels)
 
     def words(self, path: str) -> Counter[str]:
-        """The texts of a column of few words; else none."""
+        """Counts a column's values if it has only a few distinct ones, and returns nothing otherwise."""
         values = self.table.column(path)
-        return words_of(values) if len(values.distinct) <= FEW else Counter()
+        return count_values(values) if len(values.distinct) <= FEW else Counter()
 
     def free(self) -> Iterator[str]:
-        """The columns without a meaning."""
+        """Yields the columns that have no meaning yet."""
         return (path for path in self.paths if path not in self.used)
 
     def ranked(self, role: str) -> list[str]:
-        """The free columns whose names speak for a role, the likeliest first."""
+        """Returns the free columns whose names suggest a role, most likely first."""
         ranks = [(at, path) for path in self.free() if (at := rank(path, role)) is not None]
         return [path for _, path in sorted(ranks)]
 
     def named(self, role: str, of: Collection[str] | None = None) -> str | None:
-        """The column whose name speaks most for a role."""
+        """Returns the column whose name best suggests a role."""
         return next((path for path in self.ranked(role) if of is None or path in of), None)
 
     def covering(self, rows: Bool, *roles: str, share: float = 1) -> str | None:
-        """The likeliest column for one of some roles that has a value in a share of some rows."""
+        """Returns the most likely column for one of the roles that has a value in a share of the rows."""
         paths = (path for role in roles for path in self.ranked(role))
         return next((path for path in paths if rows.any() and self.present(path)[rows].mean() >= share), None)
 
     def of_words(self, table: Mapping[str, str], least: Collection[str], share: float = 0) -> str | None:
-        """The column with most rows whose words the table knows, a fifth of all at least; one of `least` has to occur.
+        """Returns the column in which `table` knows the values of the most rows.
 
-        share: of the rows with a word, that many must have a known one.
+        least: one of these meanings must occur.
+        share: the share of the column's values that must be known. If it is 0, a fifth of all rows must be.
         """
         best, most = None, 0 if share else len(self.table) // 5
         for path in self.free():
@@ -122,7 +123,7 @@ class LogColumns:
         return best
 
     def take(self, path: PathT) -> PathT:
-        """The column, from now on with a meaning."""
+        """Marks a column as having a meaning, and returns it."""
         if path:
             self.used.add(str(path))
         return path
@@ -131,18 +132,18 @@ class LogColumns:
     def units(self) -> dict[str, str]:
         """The columns that may hold times or durations, with their units."""
         texts = {path: self.table.column(path).labels[:FEW] for path in self.paths}
-        found = {path: unit for path in texts if (unit := unit_of(path, texts[path]))}
-        clock = next((found[p] for p in found if {rank(p, "time"), rank(p, "start")} != {None}), "ns")
-        for path in (path for path, unit in found.items() if unit in UNIT_WORDS):
+        units = {path: unit for path in texts if (unit := unit_of(path, texts[path]))}
+        clock = next((units[p] for p in units if {rank(p, "time"), rank(p, "start")} != {None}), "ns")
+        for path in (path for path, unit in units.items() if unit in UNIT_WORDS):
             if rank(path, "duration") is not None and words(path)[-1] not in UNIT_WORDS and clock != "ns":
-                # Nothing names its unit: take the one in which a typical call is not absurdly long or short.
+                # The unit is not given, so choose the one in which a typical call has a plausible length.
                 numbers = (re.match(r"\d{1,19}(\.\d+)?", text) for text in texts[path])
                 typical = np.median([float(number[0]) for number in numbers if number] or 1)
-                found[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
-        return found
+                units[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
+        return units
 
-    def moment(self, role: str, rows: Bool) -> str | None:
-        """The column of some rows' start, end, duration or time."""
+    def time_column(self, role: str, rows: Bool) -> str | None:
+        """Returns the column that has the start, end, duration or time of the given rows."""
         common = [path for path in self.free() if path in self.units and self.present(path)[rows].mean() > 0.6]
         dates = [path for path in common if role == "time" and self.units[path] not in UNIT_WORDS]
         if role == "duration":
@@ -150,29 +151,31 @@ class LogColumns:
         return self.named(role, common) or next(iter(dates), None)
 
     def time(self, target: str, path: str | None) -> list[str]:
-        """The line for a time or a duration."""
+        """Writes the line for a time or a duration."""
         return self.line(target, path, unit=self.units[path]) if path else []
 
     def actors(self, rows: Bool, *roles: str) -> list[str]:
-        """The columns that may say who acts in some rows: by their names, then by the look of their values."""
+        """Returns the columns that may say who acts in the given rows, judged by name and then by their values."""
         common = [path for path in self.free() if self.present(path)[rows].mean() > (0.99 if self.templates else 0.5)]
-        found = [path for role in roles for path in self.ranked(role) if path in common]
+        candidates = [path for role in roles for path in self.ranked(role) if path in common]
         ends = [path for path in (self.named("to"), self.named("from")) if path]
         peers = {name for path in ends for name in self.words(path)}
         others = [p for p in common if all(rank(p, role) is None for role in ("to", "key", "argument", "answer"))]
         others = [path for path in others if path not in (*ends, "code")]
-        found += [p for p in others if peers & set(self.words(p))]  # others speak of them
-        found += [p for p in others if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)]
-        found += [p for p in others if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1]
-        if not found:  # a number before each message, or the address that a monitor asked
-            found = [p for p in common if words(p)[-1:] in (["number"], ["endpoint"], ["address"], ["addr"])]
-            found = [p for p in found if 1 < len(self.words(p)) <= len(self.table) // 3]
-        return sorted(dict.fromkeys(found), key=lambda path: len(self.labels(path, rows)) < 2)
+        candidates += [p for p in others if peers & set(self.words(p))]  # they appear as peers
+        candidates += [
+            p for p in others if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)
+        ]
+        candidates += [p for p in others if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1]
+        if not candidates:  # try a number before each message, or the address that a monitor polled
+            candidates = [p for p in common if words(p)[-1:] in (["number"], ["endpoint"], ["address"], ["addr"])]
+            candidates = [p for p in candidates if 1 < len(self.words(p)) <= len(self.table) // 3]
+        return sorted(dict.fromkeys(candidates), key=lambda path: len(self.labels(path, rows)) < 2)
 
     def process(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
-        """The line that says who acts. Names that several logs share are those of threads within each.
+        """Writes the line that says who acts. A name that appears in several logs is that of a thread in each.
 
-        threads: whether threads act on their own, as clients do and the threads of a server do not.
+        threads: whether threads act independently, as clients do and a server's threads do not.
         """
         actors, logs = self.actors(rows, *roles), len(np.unique(self.log))
 
@@ -181,7 +184,7 @@ class LogColumns:
             return len(pairs.T) == len(set(pairs[0])) and (threads or logs == 1 or len(pairs.T) <= logs)
 
         def telling(path: str) -> bool:
-            """One word throughout one log, such as `component=election`, would be the same in other nodes' logs."""
+            """A constant such as `component=election` would be the same in other nodes' logs."""
             labels = self.labels(path, rows)
             return threads or logs > 1 or len(labels) > 1 or not re.search("component|module|service|app|logger", path)
 
@@ -198,10 +201,10 @@ class LogColumns:
                 self.only[path] = ["*"]
         return self.line("process", parts[0]) if len(parts) == 1 else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
 
-    def contested(self, first: Bool, second: Bool) -> str | None:
-        """The column of what processes act on together, such as a lock or a transaction, whatever its name.
+    def shared_object(self, first: Bool, second: Bool) -> str | None:
+        """Finds the column of the object that processes share, such as a lock or a transaction, whatever its name.
 
-        Most of its values occur at several processes, and in both sorts of rows. Neither is true of a request's id.
+        Most of its values occur at several processes and in both sets of rows. Neither is true of a request id.
         """
         rows = first | second
         actors = self.actors(rows, "client", "process")
@@ -211,7 +214,7 @@ class LogColumns:
             if known or path.startswith(("level", "logger", "bracket", "code")) or not self.present(path)[rows].all():
                 continue
             if not self.table.column(path).is_text and "id" not in words(path):
-                continue  # a count
+                continue  # it is a count
             pairs = np.unique(np.stack([self.table.column(path).codes, who])[:, rows], axis=1)
             sharers = np.unique(pairs[0], return_counts=True)[1]
             both = self.labels(path, first) & self.labels(path, second)
@@ -220,44 +223,44 @@ class LogColumns:
         return None
 
     def scoped(self, target: str, path: str | None, **options: Any) -> list[str]:
-        """The line for a name, with the table or tenant within which it is one."""
+        """Writes the line for a name, prefixed with the table or tenant in which it is unique."""
         rows = self.present(path)
         scopes = [p for p in self.ranked("scope") if self.present(p)[rows].all() and len(self.labels(p, rows)) > 1]
         scopes = [self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"]
         return assignment(target, [{"join": [*scopes, path]}]) if scopes else self.line(target, path, **options)
 
     def lengths(self, path: str) -> set[int]:
-        """How many members the lists of a column have; 0 for what is none."""
+        """Returns the lengths of a column's lists, with 0 for other values."""
         return {len(item) if isinstance(item, list) else 0 for item in self.table.column(path).items}
 
     def is_pair(self, path: str) -> bool:
-        """Whether most values of a column stand in two rows."""
+        """Whether most values of a column appear in exactly two rows."""
         counts = np.bincount(self.table.column(path).codes + 1)[1:]
         return bool((counts == 2).mean() > 0.5) if len(counts) else False
 
-    def translated(self, target: str, path: str | None, table: Mapping[str, str]) -> list[str]:
-        """A column of words, with what they mean where the log has words of its own."""
+    def translation(self, target: str, path: str | None, table: Mapping[str, str]) -> list[str]:
+        """Writes the line for a column of words, translating those that differ from tracekit's."""
         there = self.words(path) if path else Counter[str]()
-        known = {word: found for word in there if (found := meaning(word, table)) not in (None, word)}
+        known = {word: meant for word in there if (meant := meaning(word, table)) not in (None, word)}
         if set(there) <= set(table.values()):
             known = {}
         kept = {"keep": True} if known and len(known) < len(there) else {}
         return self.line(target, path, values=known or None, **kept)
 
     def lacks(self, path: str) -> bool:
-        """Whether one of the logs, or another of their system, may not have a column."""
+        """Whether one of the logs, or another log of the same system, may lack a column."""
         present = self.table.column(path).present
         slots = {MEANING, *(name for template in self.templates for name in template.expression.groups)}
         several = len(np.unique(self.log[present])) < len(np.unique(self.log))
         return path in self.paths and path not in slots and (several or present.mean() < RARE)
 
     def source(self, path: str, **options: Any) -> dict[str, Any]:
-        """A column with its options."""
+        """Returns a source for a column with the given options."""
         given = {name: value for name, value in options.items() if value not in (None, "ns")}
         return {"column": path, **({"optional": True} if self.lacks(path) else {}), **given}
 
     def line(self, target: str, path: str | None, **options: Any) -> list[str]:
-        """A line of the mapping, with the first few values as a comment."""
+        """Writes a line of the mapping, with the first few values as a comment."""
         if not path:
             return []
         seen = [] if path in (self.file, MEANING) else self.table.column(path).labels[:SHOWN]
@@ -266,7 +269,7 @@ class LogColumns:
 
 
 def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
-    """The lines that give a column of the trace its sources."""
+    """Writes the lines that give a column of the trace its sources."""
     written = [inline(source["column"] if source.keys() == {"column"} else source) for source in sources]
     if len(written) < 2:
         return [f"{as_key(target)} = {text}" for text in written]
@@ -274,7 +277,7 @@ def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:
 
 
 def inline(value: Any) -> str:
-    """A value as TOML on one line."""
+    """Formats a value as TOML on one line."""
     if isinstance(value, dict):
         return "{ " + ", ".join(f"{as_key(key)} = {inline(item)}" for key, item in value.items()) + " }"
     return json.dumps(value, ensure_ascii=False)

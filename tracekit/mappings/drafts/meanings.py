@@ -1,4 +1,4 @@
-"""What each column of somebody's log is in a trace, as lines of a mapping."""
+"""Decides what each column of a log means in a trace, and writes that as lines of a mapping."""
 
 from __future__ import annotations
 
@@ -20,28 +20,28 @@ from tracekit.mappings.drafts.sentences import Reader, Sentence, mine, sentences
 from tracekit.mappings.templates import MEANING
 
 UNREAD = 8
-"""Messages without a meaning that a draft shows."""
+"""A draft shows up to this many messages that have no meaning."""
 
 
 def tables_of(log: LogColumns) -> tuple[Tables, LogColumns]:
-    """The tables for the first subject that the log speaks of, and the columns as these read them."""
+    """Returns the tables for the first subject that the log is about, and the columns as those tables read them."""
     context = {word for path in log.paths for word in words(path)}
     messages = {path: sentences_of(log.table.column(path), context) for path in log.paths if _is_message(log, path)}
     log.used |= {path for path in messages if _is_prose(log, path)}
-    found = []
+    candidates = []
     for read, build in SUBJECTS:
         for column, view in _views(log, messages, read):
             if tables := build(view):
-                column = column or next((path for path in messages if path in log.used and not tables.answered), "")
+                column = column or next((path for path in messages if path in log.used and not tables.checkable), "")
                 lines = _templates(column, messages[column], view) if column else []
-                found.append((replace(tables, lines=lines + tables.lines), view))
-                if tables.answered:
-                    return found[-1]
-    return found[0]
+                candidates.append((replace(tables, lines=lines + tables.lines), view))
+                if tables.checkable:
+                    return candidates[-1]
+    return candidates[0]
 
 
 def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[str]:
-    """The table of templates; as comments, the first messages that have none."""
+    """Writes the table of templates, with the first messages that have none as comments."""
     lines = [f"{inline(template.text)} = {inline(template.meaning)}" for template in log.templates]
     if others := unread(sentences, log.templates):
         left = count(int((log.present(column) & ~log.meant(*log.words(MEANING))).sum()), "line")
@@ -51,7 +51,7 @@ def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[
 
 
 def _is_prose(log: LogColumns, path: str) -> bool:
-    """Whether a column holds sentences; ``HTTP GET`` and ``Thread Group 1-2`` are none."""
+    """Whether a column holds sentences. ``HTTP GET`` and ``Thread Group 1-2`` do not count."""
     texts = log.table.column(path).labels[:2000]
     if any(
         rank(path, role) is not None for role in ("client", "process", "error", "outcome", "argument", "answer", "key")
@@ -64,7 +64,7 @@ def _is_prose(log: LogColumns, path: str) -> bool:
 
 
 def _is_message(log: LogColumns, path: str) -> bool:
-    """Whether a column may say what happened: in sentences, or in a few words."""
+    """Whether a column may say what happened, in sentences or in a few words."""
     if not log.table.column(path).is_text or path in log.units or path.startswith(("logger", "bracket", "topic")):
         return False
     if any(rank(path, role) is not None for role in ("commit.vote", "client", "error")):
@@ -75,7 +75,7 @@ def _is_message(log: LogColumns, path: str) -> bool:
 def _views(
     log: LogColumns, messages: dict[str, list[Sentence]], read: Reader | None
 ) -> Iterator[tuple[str, LogColumns]]:
-    """The log with the templates of each column in which a reader finds something, the richest first; then without."""
+    """Yields the log with the templates of each column that a reader understands, richest first, then without any."""
     views = []
     for column, sentences in messages.items():
         if templates := mine(sentences, read) if read else []:
@@ -90,32 +90,32 @@ def _views(
 
 
 def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tables | None:
-    """Rows that are events, with the fields of a protocol, and with their messages and clocks."""
+    """Writes tables for rows that are events, with a protocol's fields, messages and clocks."""
     if not (fields := find(log)):
         return None
-    time = log.take(log.moment("time", fields.rows))
+    time = log.take(log.time_column("time", fields.rows))
     kind = MEANING if log.meant("receive").any() else None
     kind = None if fields.clients else kind or log.take(log.of_words(KINDS, ("send", "receive")))
     actor = next(iter(log.actors(fields.rows, "process")), log.file)
-    made = log.process(fields.rows, *["client"] * fields.clients, "process", threads=fields.clients)
+    mapped = log.process(fields.rows, *["client"] * fields.clients, "process", threads=fields.clients)
     clocks, run = ([], []) if fields.clients else protocols.vclock(log, actor)
     clocks += [] if fields.clients else protocols.lamport(log)
-    made += _kind(log, kind or (MEANING if log.meant("restart").any() else None)) + log.time("time_ns", time)
-    made += _message(log, kind, actor) if kind else []
+    mapped += _kind(log, kind or (MEANING if log.meant("restart").any() else None)) + log.time("time_ns", time)
+    mapped += _message(log, kind, actor) if kind else []
     if not any(line.startswith("name =") for line in fields.lines):
-        made += _name(log, kind, raft="raft.term-monotonic" in fields.claims)
+        mapped += _name(log, kind, raft="raft.term-monotonic" in fields.claims)
     if fields.claims:
         claims = [*fields.claims, *(["clock.vector", "clock.lamport"] if clocks else [])]
         run.append(f"claims = {inline(claims)}    # the checks that these fields can decide")
-    lines = ["[event]", *made, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
+    lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
     what = "a message or another event" if kind else "an event"
-    return Tables(f"one line {what}", lines, answered=bool(fields.lines or kind or clocks))
+    return Tables(f"one line {what}", lines, checkable=bool(fields.lines or kind or clocks))
 
 
 def _intervals(log: LogColumns) -> Tables | None:
-    """Rows that say from when to when somebody held a lock, or ran a job."""
+    """Writes tables for rows that give the interval in which someone held a lock or ran a job."""
     rows = ~log.present(None)
-    start, end = (log.take(log.moment(role, rows)) for role in ("start", "end"))
+    start, end = (log.take(log.time_column(role, rows)) for role in ("start", "end"))
     mode = protocols.lock_mode(log, rows)
     about = [path for path in log.free() if {"lock", "lease", "job", "task", "resource"} & set(words(path))]
     name = log.take(log.named("job", about) or next(iter(about), None))
@@ -130,16 +130,16 @@ def _intervals(log: LogColumns) -> Tables | None:
 
 
 def _plain(log: LogColumns) -> Fields:
-    """No protocol: all rows, or those that templates fit."""
+    """Selects the rows of a log without a protocol: those that templates match, or all of them."""
     return Fields([], log.present(MEANING) if log.templates else ~log.present(None))
 
 
 def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
-    """What happened, or was sent; of Raft in the words that its checks know."""
+    """Writes the line for an event's name. Raft's names are translated to those that its checks know."""
     columns = [path for path in (log.take(log.named("name")), kind) if path and path != MEANING]
     known = {
-        word: found for path in columns for word in log.words(path)
-        if raft and (found := RAFT_EVENTS.get("".join(words(word))))
+        word: event for path in columns for word in log.words(path)
+        if raft and (event := RAFT_EVENTS.get("".join(words(word))))
     }  # fmt: skip
     if known:
         return assignment("name", [{"column": columns, "values": known, "keep": True}])
@@ -147,7 +147,7 @@ def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
 
 
 def _kind(log: LogColumns, kind: str | None) -> list[str]:
-    """What sort of event a row is."""
+    """Writes the line for an event's kind."""
     if not kind:
         return ['kind = { constant = "internal" }']
     known = {w: k for w in log.words(kind) if (k := meaning(w, KINDS)) in ("send", "receive", "crash", "restart")}
@@ -155,15 +155,15 @@ def _kind(log: LogColumns, kind: str | None) -> list[str]:
 
 
 def _message(log: LogColumns, kind: str, process: str) -> list[str]:
-    """Which receive belongs to which send, and who is at the other end."""
+    """Writes the lines that match receives to sends and name the peer."""
     sent, received = ([w for w in log.words(kind) if meaning(w, KINDS) == want] for want in ("send", "receive"))
     to, origin = log.take(log.named("to")), log.take(log.named("from"))
     names = set(log.table.column(process).labels)
-    if len(names) > 1:  # peers that go by other names than the processes would all look misdirected
+    if len(names) > 1:  # if peers are named differently from processes, every message would look misdirected
         to, origin = (path if path and names & set(log.table.column(path).labels) else None for path in (to, origin))
     both = (log.present(to) & log.present(origin)).any()
     ends = [log.source(p, when={kind: at} if both else None) for p, at in ((to, sent), (origin, received)) if p and at]
-    made, sends = assignment("peer", ends), log.table.column(kind).among(sent)
+    lines, sends = assignment("peer", ends), log.table.column(kind).among(sent)
     for path in log.ranked("message"):
         values = log.table.column(path)
         first, second = values.codes[sends & values.present], values.codes[~sends & values.present]
@@ -171,8 +171,8 @@ def _message(log: LogColumns, kind: str, process: str) -> list[str]:
         if len(np.unique(first)) == len(first) and (alone or isin(second, first).mean() > 0.5):
             if process == log.file and len(np.unique(log.log)) == 1 and isin(second, first).any():
                 return ["# No column says who sent and who received, so `peer` and `message` are left out."]
-            return made + log.line("message", log.take(path))
-    return [*made, "# No column says which receive belongs to which send, so `message` is left out."]
+            return lines + log.line("message", log.take(path))
+    return [*lines, "# No column says which receive belongs to which send, so `message` is left out."]
 
 
 SUBJECTS: tuple[tuple[Reader | None, Callable[[LogColumns], Tables | None]], ...] = (
@@ -192,4 +192,4 @@ SUBJECTS: tuple[tuple[Reader | None, Callable[[LogColumns], Tables | None]], ...
     (None, partial(_events, _plain)),
     (readers.message, partial(_events, _plain)),
 )
-"""What a log may be about, the most specific first: who reads its sentences, and who makes tables of its columns."""
+"""The subjects of logs, most specific first, each with a reader of messages and a writer of tables."""

@@ -1,4 +1,4 @@
-"""Fields of protocols, where a log speaks of one: Raft, atomic commit, locks, partitions, clocks."""
+"""Finds the fields of protocols in a log: Raft, atomic commit, locks, partitions and clocks."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ class Fields:
 
     Attributes
     ----------
-    rows: the events of the protocol.
-    claims: the checks that these fields can decide; none: all of the protocol.
-    clients: whether clients and threads act, or servers.
+    rows: the rows that are events of the protocol.
+    claims: the checks that these fields can decide. If empty, all of the protocol's checks.
+    clients: whether the actors are clients and threads, as opposed to servers.
     """
 
     lines: list[str]
@@ -50,24 +50,24 @@ class Fields:
 
 
 def _meanings(log: LogColumns, *wanted: str) -> list[dict[str, Any]]:
-    """A source for some of the templates' meanings, if they occur."""
+    """Returns a source for the given meanings of templates, if any of them occurs."""
     return [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}] if log.meant(*wanted).any() else []
 
 
 def _refusals(log: LogColumns, rows: Bool) -> dict[str, list[str]] | None:
-    """The words in other columns that say that what a row names did not happen."""
+    """Finds the values in other columns that say that a row's event did not happen."""
     paths = [p for p in log.free() if rank(p, "outcome") is not None or {"granted", "acquired"} & set(words(p))]
-    found = {
+    by_column = {
         path: sorted(
             t for t in log.labels(path, rows) if outcome_of(t) in ("fail", "info") or t.lower() in ("no", "busy")
         )
         for path in paths
     }
-    return {path: texts for path, texts in found.items() if texts} or None
+    return {path: texts for path, texts in by_column.items() if texts} or None
 
 
 def partitions(log: LogColumns) -> Fields | None:
-    """Appends, deliveries and assignments of partitions, where a log has them with offsets."""
+    """Maps appends, deliveries and assignments of partitions, if the log has offsets for them."""
     rows, delivered = log.present(MEANING), log.meant("partition.deliver")
     offset = log.take(log.covering(delivered, "offset", share=0.5))
     parts = [log.take(path) for path in log.ranked("part")][:2]
@@ -76,21 +76,21 @@ def partitions(log: LogColumns) -> Fields | None:
     names = [{"column": parts[-1], "each": True}]
     if len(parts) > 1 and len(log.labels(parts[0], rows)) + any("-" in text for text in log.words(parts[1])) > 1:
         names.insert(0, {"column": f"{{{parts[0]}}}-{{{parts[1]}}}", "optional": True})
-    made = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment("partition.name", names)
-    made += log.line("partition.offset", offset)
-    made += log.line("partition.record", record := log.take(log.covering(delivered, "member", "value")))
-    made += log.line("partition.group", log.take(log.covering(rows & ~log.meant("partition.append"), "group")))
+    lines = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment("partition.name", names)
+    lines += log.line("partition.offset", offset)
+    lines += log.line("partition.record", record := log.take(log.covering(delivered, "member", "value")))
+    lines += log.line("partition.group", log.take(log.covering(rows & ~log.meant("partition.append"), "group")))
     claims = {
         "partition.order": True,
         "partition.one-record": record,
         "partition.ownership": log.meant("partition.revoke").any(),
         "partition.durability": log.meant("partition.append").any(),
     }
-    return Fields(made, rows, tuple(name for name in claims if claims[name]), clients=True)
+    return Fields(lines, rows, tuple(name for name in claims if claims[name]), clients=True)
 
 
 def _roles(log: LogColumns, path: str | None) -> Mapping[str, str]:
-    """What the words of a column say of roles; those of ``is_leader`` are true and false."""
+    """Returns the table that translates a column to roles. A column like ``is_leader`` has true and false."""
     if not path or not re.fullmatch(r"(\w*is)?(leader|master|primary)", name := "".join(words(path))):
         return ROLES
     texts = {word.lower() for word in log.words(path)}
@@ -98,7 +98,7 @@ def _roles(log: LogColumns, path: str | None) -> Mapping[str, str]:
 
 
 def _role(log: LogColumns) -> str | None:
-    """The column of roles. A lone word or letter may be anything, unless the column's name says what."""
+    """Finds the column of roles. A single word or letter could be anything, unless the column's name supports it."""
     if flag := next((path for path in log.free() if _roles(log, path) is FLAGS), None):
         return flag
     named = [path for path in log.ranked("raft.role") if path != "to" or "from" in log.paths]
@@ -106,7 +106,7 @@ def _role(log: LogColumns) -> str | None:
     if role:
         role = next((p for p in named if log.words(p) and all(meaning(w, ROLES) for w in log.words(p))), role)
     if role and any(len(words(word)) > 1 for word in log.words(role)) and role not in named:
-        return None  # names of events, such as leader_elected, are sentences
+        return None  # event names such as leader_elected are read as sentences
     if role and all(rank(role, name) is None for name in ("raft.role", "name", "f")):
         few = len({meaning(word, ROLES) for word in log.words(role)}) == 1
         return None if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic")) else role
@@ -114,43 +114,45 @@ def _role(log: LogColumns) -> str | None:
 
 
 def raft(log: LogColumns) -> Fields | None:
-    """Roles, terms and votes, and the commands that replicas apply."""
+    """Maps roles, terms, votes and applied commands."""
     role, voting, taking = log.take(_role(log)), log.meant("vote"), log.meant("leader", "follower", "candidate")
     group = log.take(next((path for path in log.ranked("raft.group") if len(log.table.column(path).labels) > 1), None))
-    applied = _applied(log, group)
+    applied = _applied_commands(log, group)
     term = log.take(log.named("raft.term") or (number(log) if role else None))
     vote = log.take(log.named("raft.vote"))
     candidate = None if vote else log.take(log.covering(voting, "candidate", share=0.5))
     rows = log.present(role) | log.present(vote) | taking | (voting & log.present(candidate))
     if not term or not (rows.any() or log.named("raft.commit")):
         return Fields(applied, log.meant("apply"), ("smr.slot-agreement",)) if applied else None
-    made = log.translated("raft.role", role, _roles(log, role))
+    lines = log.translation("raft.role", role, _roles(log, role))
     roles = _meanings(log, "leader", "follower", "candidate")
-    made = made or assignment("raft.role", [source | _without_hearsay(log) for source in roles])
-    claims = ["raft.election-safety"] * bool(made) + ["raft.one-vote-per-term"] * bool(vote or candidate)
-    bare = bool((rows & ~log.present(term)).any())  # the election was won in the term that an earlier line names
+    lines = lines or assignment("raft.role", [source | _without_hearsay(log) for source in roles])
+    claims = ["raft.election-safety"] * bool(lines) + ["raft.one-vote-per-term"] * bool(vote or candidate)
+    bare = bool((rows & ~log.present(term)).any())  # a victory belongs to the term in an earlier line
     own = None if role or vote or not (log.present(term) & ~rows).any() or not rows.any() else {
-        MEANING: [word for word in log.words(MEANING) if word != "apply"]  # other lines may name a message's term
+        MEANING: [word for word in log.words(MEANING) if word != "apply"]  # other lines may have a message's term
     }  # fmt: skip
-    made += log.line("raft.term", term, **written(log, "raft.term", term), when=own, carry=bare or None)
-    made += log.line("raft.vote", vote, **written(log, "raft.vote", vote)) if vote else []
-    made += log.line("raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting))
-    # If no message was understood as a victory, growing terms alone must not make the run hold.
+    lines += log.line("raft.term", term, **spelling_options(log, "raft.term", term), when=own, carry=bare or None)
+    lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote)) if vote else []
+    lines += log.line("raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting))
+    # If no message was understood as a victory, increasing terms alone must not make the run hold.
     blind = roles and not role and not log.meant("leader", "term", "restart").any()
-    made += ['# No message says that a process became leader. If one does, give it the meaning "leader".'] * bool(blind)
+    lines += ['# No message says that a process became leader. If one does, give it the meaning "leader".'] * bool(
+        blind
+    )
     claims += ["raft.term-monotonic"] * (not blind) + ["smr.slot-agreement"] * bool(applied)
     for target in ("raft.commit", "raft.last_index", "raft.last_term"):
         path = log.covering(log.present(term), target, share=0.5) or log.covering(log.meant("commit"), target)
-        made += log.line(target, log.take(path))
+        lines += log.line(target, log.take(path))
         claims += ["raft.commit-index-monotonic"] * bool(path and target == "raft.commit")
     if group:
         log.only[group] = log.table.column(group).labels[:1]
-        made.append('unread.groups = "`only` selects one of several Raft groups. Have you checked the others?"')
-    return Fields(made + applied, rows | log.meant("apply") if rows.any() else log.present(term), tuple(claims))
+        lines.append('unread.groups = "`only` selects one of several Raft groups. Have you checked the others?"')
+    return Fields(lines + applied, rows | log.meant("apply") if rows.any() else log.present(term), tuple(claims))
 
 
 def _without_hearsay(log: LogColumns) -> dict[str, Any]:
-    """Options that leave out "n2 is now leader", if processes other than n2 log that as well."""
+    """Returns options that exclude "n2 is now leader" if processes other than n2 log it too."""
     rows = log.meant("leader") & log.present("subject")
     if not rows.any():
         return {}
@@ -164,24 +166,24 @@ def _without_hearsay(log: LogColumns) -> dict[str, Any]:
     return {}
 
 
-def _applied(log: LogColumns, group: str | None) -> list[str]:
-    """Which command a replica applies at which index."""
+def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
+    """Maps the command that a replica applies at each index."""
     rows, when = log.meant("apply"), {MEANING: ["apply"]}
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
     if not index or not command:
         return []
-    made = log.line("smr.index", log.take(index), when=when) + log.line("smr.command", log.take(command), when=when)
-    return made + log.line("smr.machine", group)
+    lines = log.line("smr.index", log.take(index), when=when) + log.line("smr.command", log.take(command), when=when)
+    return lines + log.line("smr.machine", group)
 
 
 def leadership(log: LogColumns) -> Fields | None:
-    """Without terms, whoever leads holds a lock. That shows only if processes also log that they stop."""
+    """Maps leadership without terms to a lock. That works only if processes also log when they step down."""
     role = log.take(_role(log)) or MEANING
     names = {word: LEADERS[known] for word in log.words(role) if (known := meaning(word, _roles(log, role))) in LEADERS}
     if len(set(names.values())) < 2:
         return None
     rows = log.table.column(role).among(names)
-    if role == MEANING and _alternate(log, rows):  # each message is a change, not a report of a state
+    if role == MEANING and _alternate(log, rows):  # each message is a change, not a status report
         names["leader"] = "lock.grant"
     one = '"lock.name" = { constant = "leadership" }    # there are no terms: one process leads at a time'
     name = log.line("lock.name", log.take(log.covering(rows, "raft.group"))) or [one]
@@ -193,7 +195,7 @@ def leadership(log: LogColumns) -> Fields | None:
 
 
 def _alternate(log: LogColumns, rows: Bool) -> bool:
-    """Whether no process says twice in a row that it leads."""
+    """Whether no process says twice in succession that it leads."""
     who = log.log if log.log.any() else log.table.column(next(iter(log.actors(rows, "process")), log.file)).codes
     order = np.flatnonzero(rows)[order_by(who[rows])]
     leads = log.meant("leader")[order]
@@ -201,13 +203,13 @@ def _alternate(log: LogColumns, rows: Bool) -> bool:
 
 
 def commit(log: LogColumns) -> Fields | None:
-    """Votes and decisions on transactions."""
+    """Maps votes and decisions on transactions."""
     vote = log.take(log.named("commit.vote"))
     votes = {word: meaning(word, VOTES) for word in log.words(vote)} if vote else {}
     decision = log.take(log.of_words({**UNDECIDED, **DECISIONS}, ("commit", "abort"), 0.95))
     decided, voted = _meanings(log, "commit", "abort"), _meanings(log, "yes", "no")
     if decision:
-        known = {word: found for word in log.words(decision) if (found := meaning(word, DECISIONS))}
+        known = {word: meant for word in log.words(decision) if (meant := meaning(word, DECISIONS))}
         others = len(known) < len(log.words(decision))
         pattern = f"^({'|'.join(map(re.escape, known))})$" if others else None
         decided.append(log.source(decision, pattern=pattern, values=known))
@@ -215,30 +217,30 @@ def commit(log: LogColumns) -> Fields | None:
         voted.append(log.source(vote, values=votes))
     rows = log.present(MEANING) | log.present(decision) | log.present(vote)
     txn = log.take(log.named("commit.txn"))
-    txn = txn or (log.take(log.contested(rows, rows)) if rows.any() else None)
+    txn = txn or (log.take(log.shared_object(rows, rows)) if rows.any() else None)
     if not decided and not (voted and txn):
         return None
-    made = assignment("commit.decision", decided) + assignment("commit.vote", voted) + log.line("commit.txn", txn)
+    lines = assignment("commit.decision", decided) + assignment("commit.vote", voted) + log.line("commit.txn", txn)
     rules = ["agreement", "irrevocable"] * bool(decided) + ["one-vote"] * bool(voted)
-    commits = log.meant("commit") | _saying(log, decision, DECISIONS, "commit")
-    refusals = log.meant("no") | _saying(log, vote, VOTES, "no")
+    commits = log.meant("commit") | _rows_meaning(log, decision, DECISIONS, "commit")
+    refusals = log.meant("no") | _rows_meaning(log, vote, VOTES, "no")
     voters = _voters(log, txn, log.meant("yes", "no") | log.present(vote), commits) if txn and voted else []
     if txn and voters:
         log.one_recorder = True
-        made += assignment("commit.participants", [{"constant": voters, "when": {txn: "*"}}])
+        lines += assignment("commit.participants", [{"constant": voters, "when": {txn: "*"}}])
     rules += ["validity"] * bool(voters or refusals.any() or (voted and not log.log.any()))
-    return Fields(made, rows, tuple(f"atomic-commit.{rule}" for rule in rules))
+    return Fields(lines, rows, tuple(f"atomic-commit.{rule}" for rule in rules))
 
 
-def _saying(log: LogColumns, path: str | None, table: Mapping[str, str], wanted: str) -> Bool:
-    """The rows in which a column's word has a meaning."""
+def _rows_meaning(log: LogColumns, path: str | None, table: Mapping[str, str], wanted: str) -> Bool:
+    """Returns the rows in which a column's value has the wanted meaning."""
     if not path:
         return log.present(None)
     return log.table.column(path).among([word for word in log.words(path) if meaning(word, table) == wanted])
 
 
 def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
-    """All who vote, if a single log shows each of them voting before every commit."""
+    """Returns all voters, if a single log shows each of them voting before every commit."""
     who, of = next(iter(log.actors(votes, "process")), log.file), log.table.column(txn).codes
     first = np.full(of.max() + 2, len(of))
     np.minimum.at(first, of[commits], np.flatnonzero(commits))
@@ -249,19 +251,19 @@ def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
 
 
 def lock_mode(log: LogColumns, grants: Bool) -> list[str]:
-    """The line for the modes of a read-write lock, if a column tells its readers."""
+    """Maps the modes of a read-write lock, if some column identifies readers."""
     for path in log.paths:
         named = re.fullmatch(r"(lock|access)?(mode|type|kind)", "".join(words(path)))
         if not named and not any(re.match(MODE_IN_NAME, word) for word in log.words(path)):
             continue
-        known = {word: found for word in log.words(path) if (found := meaning(word, LOCK_MODES))}
+        known = {word: mode for word in log.words(path) if (mode := meaning(word, LOCK_MODES))}
         if "shared" in map(known.get, log.labels(path, grants)):
             return log.line("lock.mode", log.take(path), values=known, keep=True)
     return []
 
 
 def lock(log: LogColumns) -> Fields | None:
-    """Grants and releases, as events of whoever decides."""
+    """Maps grants and releases, as events of the process that decides them."""
     rows, grants = log.present(MEANING), log.meant("lock.grant")
     refusals = _refusals(log, rows)
     for path, texts in (refusals or {}).items():
@@ -273,23 +275,23 @@ def lock(log: LogColumns) -> Fields | None:
     lease = log.take(log.covering(grants, "lock.lease_ns"))
     mode = lock_mode(log, grants)
     name = log.take(log.covering(rows, "lock.name") or log.covering(grants, "lock.name"))
-    name = name or log.take(log.contested(grants, rows & ~grants))
-    made = log.line("name", MEANING, unless=refusals)
-    made += log.scoped("lock.name", name, carry=bool((rows & ~log.present(name)).any()) or None)
+    name = name or log.take(log.shared_object(grants, rows & ~grants))
+    lines = log.line("name", MEANING, unless=refusals)
+    lines += log.scoped("lock.name", name, carry=bool((rows & ~log.present(name)).any()) or None)
     holder = log.covering(grants, "lock.holder")
     if holder and (not log.present(holder)[rows].all() or (holder == "holder" and not log.log.any())):
-        made += log.line("lock.holder", log.take(holder))
+        lines += log.line("lock.holder", log.take(holder))
     elif holder and holder != log.actors(rows, "client", "process")[0]:
-        made += log.line("lock.holder", holder)
-    # A holder that outlasts its lease is the bug to find, so leases count only if some are never given back.
+        lines += log.line("lock.holder", holder)
+    # A holder that outlives its lease is the bug to find, so leases count only if some locks are never released.
     if lease in log.units and grants.sum() > log.meant("lock.release", "lock.expire").sum():
-        made += log.time("lock.lease_ns", lease)
+        lines += log.time("lock.lease_ns", lease)
     claims = ("lock.mutual-exclusion", *["lock.fencing"] * bool(token))
-    return Fields(made + mode + log.line("lock.token", token), rows, claims, clients=True)
+    return Fields(lines + mode + log.line("lock.token", token), rows, claims, clients=True)
 
 
 def broadcasts(log: LogColumns) -> Fields | None:
-    """Broadcasts and their deliveries."""
+    """Maps broadcasts and their deliveries."""
     rows = log.present(MEANING)
     message = log.take(log.covering(rows, "message"))
     if not message or len(log.words(MEANING)) < 2:
@@ -298,7 +300,7 @@ def broadcasts(log: LogColumns) -> Fields | None:
 
 
 def jobs(log: LogColumns) -> Fields | None:
-    """Jobs that workers start and finish: no two of them work on one at the same time."""
+    """Maps jobs to locks, since no two workers may run the same job at once."""
     job = log.take(log.covering(log.present(MEANING), "job", share=0.5))
     if not job or len(log.words(MEANING)) < 2:
         return None
@@ -306,7 +308,7 @@ def jobs(log: LogColumns) -> Fields | None:
     workers = [log.table.column(path).codes for path in log.actors(rows, "client", "process")]
     pairs = np.unique(np.stack([column.codes, log.log, *workers[:1]])[:, rows], axis=1)
     if len(pairs.T) >= 2 * len(column.labels) and all(text.isdecimal() and len(text) < 3 for text in column.labels):
-        return None  # small numbers that several workers have may be each one's own count
+        return None  # small numbers that several workers share may be each worker's own counter
     log.only[job] = ["*"]
     return Fields(
         log.line("name", MEANING) + log.line("lock.name", job), rows, ("lock.mutual-exclusion",), clients=True
@@ -314,7 +316,7 @@ def jobs(log: LogColumns) -> Fields | None:
 
 
 def replicas(log: LogColumns) -> Fields | None:
-    """Updates that replicas deliver, and their states after these."""
+    """Maps the updates that replicas deliver, and their resulting states."""
     event, update = log.of_words(REPLICAS, ("replica.state",), 0.95), log.named("replica.update")
     if not event or not update:
         return None
@@ -322,19 +324,19 @@ def replicas(log: LogColumns) -> Fields | None:
     state = next((p for p in log.free() if p != event and (log.table.column(p).present == shows).all()), None)
     if not state or (log.table.column(update).present & shows).any():
         return None
-    made = log.translated("name", log.take(event), REPLICAS) + log.line("replica.update", log.take(update))
-    return Fields([*made, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'], log.present(event))
+    lines = log.translation("name", log.take(event), REPLICAS) + log.line("replica.update", log.take(update))
+    return Fields([*lines, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'], log.present(event))
 
 
 def lamport(log: LogColumns) -> list[str]:
-    """Lamport times."""
+    """Maps Lamport timestamps."""
     path = log.named("lamport")
     counts = path and all(re.fullmatch(r"\d{1,9}", text) for text in log.table.column(path).labels[:FEW])
     return log.line("lamport", log.take(path)) if counts else []
 
 
 def vclock(log: LogColumns, process: str) -> tuple[list[str], list[str]]:
-    """Vector clocks, by name or look; of lists also whose each component is: the names in their order."""
+    """Maps vector clocks, found by name or form. For lists, also returns the line that names their components."""
     labels = {
         path: [f"[{text}]" if re.match(r"\d+,", text) else text for text in log.table.column(path).labels[:FEW]]
         for path in log.free()
@@ -344,7 +346,7 @@ def vclock(log: LogColumns, process: str) -> tuple[list[str], list[str]]:
         for path, texts in labels.items()
         if all(re.fullmatch(CLOCK, text) and not re.search(STATE, text) for text in texts)
     ]
-    # Without a telling name, its components must be processes: balances of accounts look the same.
+    # Without an informative name, the components must be processes, because account balances look the same.
     components = {path: set(re.findall(r"([\w.-]+)\W?[:=]", " ".join(labels[path]))) for path in looks}
     likely = (path for path in looks if not components[path] or components[path] & set(log.words(process)))
     path = log.named("vclock", looks) or next(likely, None)
@@ -358,19 +360,19 @@ def vclock(log: LogColumns, process: str) -> tuple[list[str], list[str]]:
     return log.line("vclock", log.take(path)), run
 
 
-def written(log: LogColumns, target: str, path: str) -> dict[str, Any]:
-    """How to read a term such as T3, and a vote for nobody, where no process is called so."""
+def spelling_options(log: LogColumns, target: str, path: str) -> dict[str, Any]:
+    """Returns options for reading a term such as T3, or a vote for nobody if no process has that name."""
     labels = log.table.column(path).labels
     if target == "raft.term" and any(text.startswith(("T", "t")) for text in labels):
         return {"pattern": r"\d+"}
     processes = log.named("process")
     others = set(log.table.column(processes).labels) if processes else set()
-    found = {word: "" for word in labels if target == "raft.vote" and word in NOBODY and word not in others}
-    return {"values": found, "keep": True} if found else {}
+    nobody = {word: "" for word in labels if target == "raft.vote" and word in NOBODY and word not in others}
+    return {"values": nobody, "keep": True} if nobody else {}
 
 
 def number(log: LogColumns) -> str | None:
-    """The only column of numbers, which beside a role is its term."""
-    counts = (p for p in log.free() if re.fullmatch(r"word\d+|in|t|n", p))  # other names say what they count
-    found = [p for p in counts if all(re.fullmatch(r"T?\d+", t) for t in log.table.column(p).labels[:FEW])]
-    return found[0] if len(found) == 1 else None
+    """Returns the only column of unnamed numbers. Next to a role, it is the term."""
+    counts = (p for p in log.free() if re.fullmatch(r"word\d+|in|t|n", p))  # any other name says what it counts
+    numeric = [p for p in counts if all(re.fullmatch(r"T?\d+", t) for t in log.table.column(p).labels[:FEW])]
+    return numeric[0] if len(numeric) == 1 else None

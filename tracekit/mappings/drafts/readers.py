@@ -1,4 +1,4 @@
-"""What a sentence says about one subject, such as Raft or locks. Each reader gives None for all other sentences."""
+"""Interprets a log message about one subject, such as Raft or locks. A reader returns None for other messages."""
 
 from __future__ import annotations
 
@@ -34,96 +34,112 @@ SQL = {
     rf"update (?P<table>\S+) set (?P<field>\w+) = (?P<value>\?) {_ROW}(?: ;)?": "write",
     r"insert into (?P<table>\S+)(?: \(.*\))? values \( (?P<key>\?) , (?P<value>\?) \)(?: ;)?": "write",
 }
-"""Over tokens with spaces between them; a question mark stands for a literal."""
+"""Patterns over tokens joined by spaces. A question mark stands for a literal."""
 
 
-def _first(*places: int | None) -> int | None:
-    return next((place for place in places if place is not None), None)
+def _first(*positions: int | None) -> int | None:
+    return next((position for position in positions if position is not None), None)
 
 
 def _verb(sentence: Sentence, **verbs: str) -> tuple[str, int] | None:
-    """The first of some meanings whose verb is stated as a fact, and its place."""
-    return next(((name, at) for name, verb in verbs.items() if (at := sentence.did(verb)) is not None), None)
+    """Returns the first meaning whose verb is stated as a fact, and the verb's position."""
+    return next(((name, at) for name, verb in verbs.items() if (at := sentence.stated_verb(verb)) is not None), None)
 
 
-def _takes(s: Sentence, place: int) -> bool:
-    """Whether the speaker takes the role at a place; it may also speak of another process, or of the past."""
-    token, following = s.at(place), place + 1 + (s.at(place + 1).text == ":")
-    if s.beside(place, HEDGES) or s.beside(place, rf"{SENDS}|pre|forward\w*|connect\w*|longer|following"):
+def _takes(s: Sentence, position: int) -> bool:
+    """Whether the speaker takes the role at a position, as opposed to mentioning another process or the past."""
+    token, following = s.at(position), position + 1 + (s.at(position + 1).text == ":")
+    if s.in_clause(position, HEDGES) or s.in_clause(position, rf"{SENDS}|pre|forward\w*|connect\w*|longer|following"):
         return False
-    if s.at(place - 1).text == "from" or (token.says("active") and not s.beside(place, r"bec[oa]m\w+|transition\w*")):
+    if s.at(position - 1).text == "from" or (
+        token.says("active") and not s.in_clause(position, r"bec[oa]m\w+|transition\w*")
+    ):
         return False
-    if token.says("id|address") or s.at(place + 1).text in ("=", "is", "changed", "election", "->"):
+    if token.says("id|address") or s.at(position + 1).text in ("=", "is", "changed", "election", "->"):
         return False
-    earlier = [t for t in s.tokens[:place] if (t.words and not t.says("the|a|new")) or re.fullmatch(ARROW, t.text)]
+    earlier = [t for t in s.tokens[:position] if (t.words and not t.says("the|a|new")) or re.fullmatch(ARROW, t.text)]
     before = token if len(token.words) > 2 else earlier[-1] if earlier else None
-    named = s.value_after(place, loose=True) == following and not s.at(following).says("state|mode|role")
+    named = s.value_after(position, loose=True) == following and not s.at(following).says("state|mode|role")
     if before is None:  # "leader in term 3"
         return (
             not named
             and 1 < len(s.tokens) < 7
-            and not s.places(r"elect\w*|chang\w*|new")
-            and not s.at(place + 1).says(r"\w{5,}")
+            and not s.positions(r"elect\w*|chang\w*|new")
+            and not s.at(position + 1).says(r"\w{5,}")
         )
     if before.says("to|as"):
-        return not named and (bool(s.places(CHANGES)) or len(s.places(ROLE)) > 1)
+        return not named and (bool(s.positions(CHANGES)) or len(s.positions(ROLE)) > 1)
     return (before.says(BECOMES) or not before.words) and not (named and before.says("elected|now"))
 
 
 def _role(s: Sentence) -> tuple[str, int] | None:
-    """The role that the speaker takes; of ``candidate -> leader`` the last one."""
-    for place in reversed(s.places(ROLE)):
-        if _takes(s, place):
-            return next(ROLES[word] for word in s.at(place).words if re.fullmatch(ROLE, word)), place
-    found = _verb(s, leader="won|wins|succeeded|successful", candidate=r"start\w*|begin\w*|call\w*|initi\w+ing")
-    return found if found and s.beside(found[1], "election") and not s.places("pre|prevote|tick|timer") else None
+    """Returns the role that the speaker takes. In ``candidate -> leader``, that is the last one."""
+    for position in reversed(s.positions(ROLE)):
+        if _takes(s, position):
+            return next(ROLES[word] for word in s.at(position).words if re.fullmatch(ROLE, word)), position
+    action = _verb(s, leader="won|wins|succeeded|successful", candidate=r"start\w*|begin\w*|call\w*|initi\w+ing")
+    return (
+        action if action and s.in_clause(action[1], "election") and not s.positions("pre|prevote|tick|timer") else None
+    )
 
 
 def leadership(s: Sentence) -> Reading | None:
-    """Changes of roles, and the instance of a service that has several: ``(VI_1) Entering MASTER STATE``."""
-    phrases = r"|step\w*" * bool(s.places("down")) + "|retire[ds]?" * bool(s.places("leader"))
+    """Reads changes of role, and the instance if a service has several: ``(VI_1) Entering MASTER STATE``."""
+    phrases = r"|step\w*" * bool(s.positions("down")) + "|retire[ds]?" * bool(s.positions("leader"))
     steps_down = _verb(s, follower=rf"demot\w+|resign\w*|longer{phrases}")
-    held = lock(s) if s.places("leadership") else None
+    held = lock(s) if s.positions("leadership") else None
     if held and held.meaning != "lock.extend":
         return Reading("leader" if held.meaning == "lock.grant" else "follower", held.verb)
-    if not (found := steps_down or _role(s)):
+    if not (change := steps_down or _role(s)):
         return None
-    return Reading(*found, {"group": 1 if s.at(0).text == "(" else None})
+    return Reading(*change, {"group": 1 if s.at(0).text == "(" else None})
 
 
 def _term(s: Sentence) -> int | None:
-    """The highest term that a sentence names, since a process that hears of a term takes it."""
-    labels = [k for k in s.places("term|epoch|t") if not s.at(k).says("last|log|prev") and not s.at(k - 1).says("log")]
-    places = [k + 2 if s.at(k + 1).text in ("to", "from") else s.value_after(k) for k in labels]
-    places += [k + 2 for k in places if k and re.fullmatch(f"{ARROW}|to", s.at(k + 1).text) and not s.places(r"vot\w+")]
-    numbers = [k for k in places if k is not None and re.fullmatch(r"\d{1,18}", s.at(k).text)]
+    """Finds the highest term in a sentence, since a process adopts any higher term that it hears of."""
+    labels = [
+        k for k in s.positions("term|epoch|t") if not s.at(k).says("last|log|prev") and not s.at(k - 1).says("log")
+    ]
+    positions = [k + 2 if s.at(k + 1).text in ("to", "from") else s.value_after(k) for k in labels]
+    positions += [
+        k + 2 for k in positions if k and re.fullmatch(f"{ARROW}|to", s.at(k + 1).text) and not s.positions(r"vot\w+")
+    ]
+    numbers = [k for k in positions if k is not None and re.fullmatch(r"\d{1,18}", s.at(k).text)]
     numbers += [
-        k + 2 for k in s.places(ROLE) if s.at(k + 1).text == "in" and s.like(r"\d{1,9}") == k + 2 == len(s.tokens) - 1
+        k + 2
+        for k in s.positions(ROLE)
+        if s.at(k + 1).text == "in" and s.like(r"\d{1,9}") == k + 2 == len(s.tokens) - 1
     ]
     return max(numbers, key=lambda k: int(s.at(k).text), default=s.like(r"(?i)t(?:erm)?\d+"))
 
 
 def _vote(s: Sentence) -> Reading | None:
-    """A vote that the speaker gives, as opposed to one that it asks for or gets."""
-    verb = s.did(r"grant\w*|cast\w*|accept\w*|g[ai]ves?|giving|voted|voting")
+    """Reads a vote that the speaker grants, as opposed to one that it requests or receives."""
+    verb = s.stated_verb(r"grant\w*|cast\w*|accept\w*|g[ai]ves?|giving|voted|voting")
     if verb is None:
-        verb = next((k for k in s.places("votes?") if s.at(k + 1).text == "for" and k == s.did("votes?")), None)
-        verb = None if s.places(r"request\w*|ask\w*") else verb
-    if verb is None or not s.places(r"vot(?:e|es|ed|ing)") or s.places("pre|prevote|tally|me|no|self|myself|itself"):
+        verb = next(
+            (k for k in s.positions("votes?") if s.at(k + 1).text == "for" and k == s.stated_verb("votes?")), None
+        )
+        verb = None if s.positions(r"request\w*|ask\w*") else verb
+    if (
+        verb is None
+        or not s.positions(r"vot(?:e|es|ed|ing)")
+        or s.positions("pre|prevote|tally|me|no|self|myself|itself")
+    ):
         return None
-    if s.beside(verb, f"{RECEIVES}|by") or (s.beside(verb, "from") and not s.places("request")):
+    if s.in_clause(verb, f"{RECEIVES}|by") or (s.in_clause(verb, "from") and not s.positions("request")):
         return None
-    named = [s.value_after(k, loose=True) for word in ("candidate", "to", "for", "from") for k in s.places(word)]
+    named = [s.value_after(k, loose=True) for word in ("candidate", "to", "for", "from") for k in s.positions(word)]
     return Reading("vote", verb, {"candidate": _first(*(k for k in named if k != _term(s)))})
 
 
-def _applied(s: Sentence) -> Reading | None:
-    """The command that the speaker applies at an index; or its commit index."""
-    verb = s.did(r"appl(?:y|ies|ied|ying)|execut\w+|commit(?:s|ted|ting)?|decide[ds]?|chosen|learn(?:s|ed|t)")
-    if verb is None or s.beside(verb, f"{SENDS}|{RECEIVES}"):
+def _read_apply(s: Sentence) -> Reading | None:
+    """Reads the command that the speaker applies at an index, or its commit index."""
+    verb = s.stated_verb(r"appl(?:y|ies|ied|ying)|execut\w+|commit(?:s|ted|ting)?|decide[ds]?|chosen|learn(?:s|ed|t)")
+    if verb is None or s.in_clause(verb, f"{SENDS}|{RECEIVES}"):
         return None
     if not any(token.variable for token in s.tokens) and len(s.tokens) < 5:
-        return Reading("apply", verb)  # other columns have the values
+        return Reading("apply", verb)  # the values are in other columns
     index = s.labelled("index idx logindex slot instance lastapplied entry seq log")
     command = s.labelled(COLUMNS["smr.command"], loose=True)
     if index is not None and command in (None, index):
@@ -138,61 +154,63 @@ def _applied(s: Sentence) -> Reading | None:
 
 
 def raft(s: Sentence) -> Reading | None:
-    """Roles, votes, terms, and the commands that are applied."""
+    """Reads roles, votes, terms and applied commands."""
     group = {"group": s.labelled(COLUMNS["raft.group"])}
-    if applied := _applied(s):
+    if applied := _read_apply(s):
         return Reading(applied.meaning, applied.verb, {**applied.slots, **group})
-    found, term = _vote(s) or leadership(s), _term(s)
-    if found:
-        return Reading(found.meaning, found.verb, {"term": term, **found.slots, **group})
-    if (verb := s.did(r"restart\w*|reboot\w*|recover(?:ed|ing)")) is not None and not s.places("timer|election"):
+    reading, term = _vote(s) or leadership(s), _term(s)
+    if reading:
+        return Reading(reading.meaning, reading.verb, {"term": term, **reading.slots, **group})
+    if (verb := s.stated_verb(r"restart\w*|reboot\w*|recover(?:ed|ing)")) is not None and not s.positions(
+        "timer|election"
+    ):
         return Reading("restart", verb, {"term": term, **group})
-    verb = s.did(r"set|updat\w+|advanc\w+|increment\w*|restor\w+|loaded")
-    if verb is None or term is None or s.places("index|entry|snapshot"):
+    verb = s.stated_verb(r"set|updat\w+|advanc\w+|increment\w*|restor\w+|loaded")
+    if verb is None or term is None or s.positions("index|entry|snapshot"):
         return None
     return Reading("term", verb, {"term": term, **group})
 
 
 def commit(s: Sentence) -> Reading | None:
-    """Votes and decisions on a transaction."""
+    """Reads votes and decisions on a transaction."""
     txn = _first(s.labelled(COLUMNS["commit.txn"]), s.like(r"[Tt]\d+"))
     if txn is None and not s.about("tx|txn|txid|transaction|xid|gid"):
         return None
-    for place in reversed(s.places(r"commit(?:s|ted|ting)?|abort(?:s|ed|ing)?|roll(?:back|ed|ing)|yes|no")):
-        token = s.at(place)
-        if s.beside(place, rf"{RECEIVES}|from|all|pre|not|cannot|can|ready|wait\w*|request\w*|ack\w*|ignor\w+"):
+    for position in reversed(s.positions(r"commit(?:s|ted|ting)?|abort(?:s|ed|ing)?|roll(?:back|ed|ing)|yes|no")):
+        token = s.at(position)
+        if s.in_clause(position, rf"{RECEIVES}|from|all|pre|not|cannot|can|ready|wait\w*|request\w*|ack\w*|ignor\w+"):
             continue
         positive = token.says(r"commit\w*|yes")
-        if s.beside(place, "vote|voted|votes|voting") and not s.at(place + 1).says("votes?"):
-            return Reading("yes" if positive else "no", place, {"txn": txn})
-        if not token.says("yes|no") and not (positive and s.beside(place, HEDGES)):
-            return Reading("commit" if positive else "abort", place, {"txn": txn})
+        if s.in_clause(position, "vote|voted|votes|voting") and not s.at(position + 1).says("votes?"):
+            return Reading("yes" if positive else "no", position, {"txn": txn})
+        if not token.says("yes|no") and not (positive and s.in_clause(position, HEDGES)):
+            return Reading("commit" if positive else "abort", position, {"txn": txn})
     return None
 
 
 def lock(s: Sentence) -> Reading | None:
-    """Grants and releases of locks."""
-    brief = sum(bool(token.words) for token in s.tokens) <= 2 and s.places("acquired?|released?")
+    """Reads grants and releases of locks."""
+    brief = sum(bool(token.words) for token in s.tokens) <= 2 and s.positions("acquired?|released?")
     path = s.like(r"\S*\blocks?/\S+")
     if re.search(r"(?i)(?:\bis|'s) locked", s.text):
-        return None  # by somebody else
-    if s.places("connection|permit|semaphore") or not (brief or path or s.about(f"{LOCK}|(?:un)?locked")):
+        return None  # someone else holds it
+    if s.positions("connection|permit|semaphore") or not (brief or path or s.about(f"{LOCK}|(?:un)?locked")):
         return None
-    found = _verb(
+    action = _verb(
         s, release=r"releas\w+|unlock\w*|freed?|leav\w+|left|exit\w*|relinquish\w*|returned|gave|dropped",
         grant="acquire[ds]?|gained|grant(?:ed|s|ing)?|obtained|locked|got|enter(?:s|ed|ing)?|taken|holds|holding|claimed",
         extend=r"renew(?:ed)?|extend(?:ed)?|refresh(?:ed)?", expire="expire[ds]?|lost|revoked",
     )  # fmt: skip
-    if not found and not s.like(DURATION):
-        found = _verb(s, grant="took")
-    if not found and s.places("failed") and s.places("renew"):
-        found = "expire", s.places("renew")[0]
-    if not found or (s.beside(found[1], r"request\w*|another|other|timeout|timed") and found[0] == "grant"):
+    if not action and not s.like(DURATION):
+        action = _verb(s, grant="took")
+    if not action and s.positions("failed") and s.positions("renew"):
+        action = "expire", s.positions("renew")[0]
+    if not action or (s.in_clause(action[1], r"request\w*|another|other|timeout|timed") and action[0] == "grant"):
         return None
-    meaning, verb = found
+    meaning, verb = action
     token, mode = s.labelled(COLUMNS["lock.token"]), _lock_mode(s)
-    named = len(s.tokens) == 1 and re.match(MODE_IN_NAME, s.text)  # then the message itself is the column of modes
-    if mode is None and not named and s.places("shared|read"):
+    named = len(s.tokens) == 1 and re.match(MODE_IN_NAME, s.text)  # the message itself then serves as the mode
+    if mode is None and not named and s.positions("shared|read"):
         return None
     name = s.labelled("lockkey lockname lockid key resource name lock lease mutex", loose=True)
     name = _first(path, name)
@@ -200,26 +218,28 @@ def lock(s: Sentence) -> Reading | None:
         name = _first(s.labelled("on for", loose=True), s.value_after(verb, loose=True))
     if s.at(verb).says("(?:un)?locked") and s.at(verb + 1).variable:
         name = verb + 1
-    noun = _first(*(k for k in s.places(LOCK) if s.at(k).clause == s.at(verb).clause))
-    if noun and (name is None or verb < name < noun) and noun - 1 > verb:  # gave up the payroll lock
+    noun = _first(*(k for k in s.positions(LOCK) if s.at(k).clause == s.at(verb).clause))
+    if noun and (name is None or verb < name < noun) and noun - 1 > verb:  # "gave up the payroll lock"
         name = s.value_after(noun - 2, loose=True)
     if mode is not None and name == mode:
         name = s.value_after(noun or mode, loose=True)
     if name is not None and (name == mode or re.fullmatch(f"(?i){LOCK}|{DURATION}|distributed", s.at(name).text)):
         name = None
     holder = s.labelled("holder owner to by from client", loose=True)
-    lease = next((s.like(DURATION, k) for k in s.places("ttl|lease|expires|for")[::-1] if meaning != "release"), None)
+    lease = next(
+        (s.like(DURATION, k) for k in s.positions("ttl|lease|expires|for")[::-1] if meaning != "release"), None
+    )
     return Reading(
         f"lock.{meaning}", verb, {"token": token, "lock": name, "holder": holder, "ttl": lease, "mode": mode}
     )
 
 
 def _lock_mode(s: Sentence) -> int | None:
-    """The word for the mode: ``read lock``, ``mode=S``, ``for writing``."""
-    for k in s.places("|".join(LOCK_MODES)):
+    """Finds the word for the mode, as in ``read lock``, ``mode=S`` or ``for writing``."""
+    for k in s.positions("|".join(LOCK_MODES)):
         before, word, after = s.at(k - 1), s.at(k), s.at(k + 1)
         if word.words[-1] not in LOCK_MODES or (word.says(LOCK) and (word.variable or before.says(f"{LOCK}|on|for"))):
-            continue  # the name of a lock
+            continue  # it is the name of a lock
         announced = len(word.text) > 1 and before.text in ("for", "as", "(")
         announced |= after.says(f"{LOCK}|mode") and (len(word.text) > 1 or word.text in "SX")
         if announced or word.says(LOCK) or k == s.labelled("mode type", loose=True):
@@ -228,59 +248,59 @@ def _lock_mode(s: Sentence) -> int | None:
 
 
 def job(s: Sentence) -> Reading | None:
-    """A job is a lock of the worker that runs it."""
-    ends = s.places("succeeded|finish(?:ed|es)?|completed?|fail(?:ed)?|raised|done|end(?:ed)?|performed|processed")
-    begins = s.did("received|start(?:s|ed|ing)?|running|processing|claimed|picked|executing|performing|begin")
+    """Reads the start or end of a job, as a lock that its worker holds."""
+    ends = s.positions("succeeded|finish(?:ed|es)?|completed?|fail(?:ed)?|raised|done|end(?:ed)?|performed|processed")
+    begins = s.stated_verb("received|start(?:s|ed|ing)?|running|processing|claimed|picked|executing|performing|begin")
     if begins is None and s.at(0).says(JOB) and s.tokens[-1].says("active"):  # "job active", but not "active job"
-        begins = s.did("active")
+        begins = s.stated_verb("active")
     if (verb := _first(*ends, begins)) is None or not s.about(f"{JOB}|jid"):
         return None
-    named = _first(s.labelled(COLUMNS["job"]), *(s.value_after(k, loose=True) for k in s.places(JOB)))
-    if named is not None and s.at(named + 1).text == "[":  # its class, and then its id
+    named = _first(s.labelled(COLUMNS["job"]), *(s.value_after(k, loose=True) for k in s.positions(JOB)))
+    if named is not None and s.at(named + 1).text == "[":  # the job's class is followed by its id
         named += 2
     return Reading("lock.release" if ends else "lock.grant", verb, {"job": None if named == verb else named})
 
 
 def partition(s: Sentence) -> Reading | None:
-    """Records of partitions, and the consumers that have them."""
-    found = _verb(
+    """Reads appends to partitions, deliveries from them, and their assignment to consumers."""
+    action = _verb(
         s, revoke=r"revok\w+|lost", assign=r"assign(?:ed)?|seek\w*|resetting",
         deliver=rf"consum(?:e|ed|ing)|{RECEIVES}|poll(?:ed)?|fetch(?:ed)?|read|process(?:ed|ing)?|handl(?:ed|ing)",
         append="append(?:ed)?|produced?|publish(?:ed)?|send|sent|ack(?:ed|nowledged)?|stored|deliver(?:ed)?",
     )  # fmt: skip
-    if not found or not s.about("partitions?|shard|offset|stream"):
+    if not action or not s.about("partitions?|shard|offset|stream"):
         return None
     name, topic = s.labelled("partition partitions shard"), s.labelled("topic", loose=True)
-    where = _first(*(k for k in s.places("to|from|on|in") if k > found[1])) or found[1]
+    where = _first(*(k for k in s.positions("to|from|on|in") if k > action[1])) or action[1]
     if name is None and (bracket := s.like(r"\[", where)) and s.at(bracket + 1).text.isdecimal():
         name, topic = bracket + 1, bracket - 1  # orders [0]
-    dashed = (s.like(r"\[?[\w.-]+-\d+(?:,.*)?", start) for start in (where, found[1]))  # orders-0
-    name = _first(name, *dashed, s.value_after(found[1]))
+    dashed = (s.like(r"\[?[\w.-]+-\d+(?:,.*)?", start) for start in (where, action[1]))  # orders-0
+    name = _first(name, *dashed, s.value_after(action[1]))
     slots = {
-        "offset": s.labelled("offset"), "partition,..." if found[0] in ("revoke", "assign") else "partition": name,
-        "topic": topic, "value": _first(s.labelled("value payload message record"), s.value_after(found[1])),
+        "offset": s.labelled("offset"), "partition,..." if action[0] in ("revoke", "assign") else "partition": name,
+        "topic": topic, "value": _first(s.labelled("value payload message record"), s.value_after(action[1])),
         "group": s.labelled(COLUMNS["group"]),
     }  # fmt: skip
-    return Reading(f"partition.{found[0]}", found[1], slots)
+    return Reading(f"partition.{action[0]}", action[1], slots)
 
 
 def queue(s: Sentence) -> Reading | None:
-    """What goes into a queue and comes out of it, and ids that are given out."""
-    found = _verb(
+    """Reads operations on a queue, and the generation of ids."""
+    action = _verb(
         s, nack="nack(?:ed)?|requeued?", ack="ack(?:ed|nowledged?)?|deleted?", confirm="confirm(?:ed)?",
         enqueue="enqueued?|queued|offer|publish(?:ed)?|produced?|submitted|[lr]?push(?:ed)?|sen[dt]",
         dequeue="dequeued?|consumed?|poll(?:ed)?|received?|got|b?[lr]?pop(?:ped)?|(?:re)?deliver(?:ed)?|reserved?|empty",
         generate="generated?|issued|allocated",
     )  # fmt: skip
-    if not found:
+    if not action:
         return None
     name = s.labelled("queue", loose=True)
-    member = _first(s.labelled(COLUMNS["member"]), s.like(NAME, found[1] + 1))
-    return Reading(*found, {"queue": None if name == found[1] else name, "element": member})
+    member = _first(s.labelled(COLUMNS["member"]), s.like(NAME, action[1] + 1))
+    return Reading(*action, {"queue": None if name == action[1] else name, "element": member})
 
 
 def call(s: Sentence) -> Reading | None:
-    """Calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``, ``start read key=x``."""
+    """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``, ``start read key=x``."""
     verb = next((k for k, t in enumerate(s.tokens) if any(len(w) > 1 and w in CALLS for w in t.words)), None)
     if verb is None:
         return _reply(s)
@@ -292,12 +312,12 @@ def call(s: Sentence) -> Reading | None:
     }  # fmt: skip
     says = [
         k
-        for k in s.places("|".join(OUTCOMES))
+        for k in s.positions("|".join(OUTCOMES))
         if k not in slots.values() and s.at(k + 1).text != "=" and not s.at(k).says("info")
     ]
     outcomes = {OUTCOMES[word] for k in says for word in s.at(k).words if word in OUTCOMES}
-    missing = f == "read" and (s.places("miss|missing|notfound") or (s.places("not") and s.places("found")))
-    starts = s.places(r"invok\w+|start\w*|begin\w*|sending|calling|call|request|issu\w+")
+    missing = f == "read" and (s.positions("miss|missing|notfound") or (s.positions("not") and s.positions("found")))
+    starts = s.positions(r"invok\w+|start\w*|begin\w*|sending|calling|call|request|issu\w+")
     starts += [0] * bool(re.match(r"[-=]*>|→", s.text))
     taken = (*slots.values(), *says, *starts)
     free = [k for k in range(verb + 1, len(s.tokens)) if k not in taken and _is_operand(s, k, verb, slots)]
@@ -315,39 +335,39 @@ def call(s: Sentence) -> Reading | None:
         ):
             slots[name] = free.pop(0)
     outcome = next((word for word in ("info", "fail", "ok") if word in outcomes), "")
-    phase = "ok" if missing else outcome or ("invoke" if starts and not s.places(ANSWERS) else "ok")
+    phase = "ok" if missing else outcome or ("invoke" if starts and not s.positions(ANSWERS) else "ok")
     return Reading(f"{f} {phase}", verb, slots | ({"value": None} if missing else {}))
 
 
 def statement(s: Sentence) -> Reading | None:
-    """Statements of transactions: calls, or SQL that reads or sets one value in one row."""
-    sql = _first(*s.places("select|update|insert|delete")) if s.places("from|set|into") else None
+    """Reads statements of transactions: calls, or SQL that reads or sets one value in one row."""
+    sql = _first(*s.positions("select|update|insert|delete")) if s.positions("from|set|into") else None
     if sql is not None:
         return _sql(s, sql)
     slots = {"txn": _first(s.labelled(COLUMNS["commit.txn"]), s.like(r"T\d+"))}
-    if partly := s.places("savepoint") or [k for k in s.places("rollback") if s.at(k + 1).says("to")]:
+    if partly := s.positions("savepoint") or [k for k in s.positions("rollback") if s.at(k + 1).says("to")]:
         return Reading("savepoint ok", partly[0], slots)
     if bound := _verb(s, abort=r"abort\w*|roll(?:back|ed)", commit="commit(?:s|ted)?", begin="beg[ia]ns?|start(?:ed)?"):
         return Reading(f"{bound[0]} ok", bound[1], slots)
-    if failed := s.places("commit"):
+    if failed := s.positions("commit"):
         return Reading("commit info", failed[0], slots)
-    found = call(s)
-    return found and Reading(found.meaning, found.verb, {**slots, **found.slots})
+    reading = call(s)
+    return reading and Reading(reading.meaning, reading.verb, {**slots, **reading.slots})
 
 
 def _sql(s: Sentence, verb: int) -> Reading:
-    """What is not understood stays a step of its transaction, so that no isolation level holds without it."""
+    """Reads SQL. An unknown statement stays in its transaction, so that no isolation level holds by ignoring it."""
     tokens = s.tokens[verb:]
     text = " ".join("?" if t.variable else t.text.lower() for t in tokens)
     for pattern, f in SQL.items():
         if match := re.fullmatch(pattern, text):
-            names = [name for name, found in match.groupdict().items() if found]
+            names = [name for name, captured in match.groupdict().items() if captured]
             return Reading(f"{f} ok", verb, {name: verb + text.count(" ", 0, match.start(name)) for name in names})
     return Reading("sql ok", len(s.tokens) - 1)
 
 
 def _reply(s: Sentence) -> Reading | None:
-    """An answer that does not name its call: ``<- OK``, ``reply: 5``."""
+    """Reads a response that does not name its call: ``<- OK``, ``reply: 5``."""
     if not (mark := re.match(r"(?i)(?:<[-=<]*|←|(?:got |received )?(?:reply|response|result):?) ", s.text)):
         return None
     rest = s.text[mark.end() :]
@@ -356,33 +376,33 @@ def _reply(s: Sentence) -> Reading | None:
     return Reading(f"{REPLY} ok", 0, {"value": len(s.tokens) - 1}) if rest == s.tokens[-1].text else None
 
 
-def _is_operand(s: Sentence, place: int, verb: int, slots: Mapping[str, int | None]) -> bool:
-    """Whether a token may be the key or value of a call: it is no filler, no label, and has no label."""
-    token = s.at(place)
+def _is_operand(s: Sentence, position: int, verb: int, slots: Mapping[str, int | None]) -> bool:
+    """Whether a token may be the key or value of a call: it is not a filler or a label, and has no label."""
+    token = s.at(position)
     fillers = rf"(?i)\W+|to|from|for|in|of|on|is|with|took|after|got|key|value|not|found|miss|hit|out|{ANSWERS}"
-    labels = [s.at(k).text for k in (place, place - 2) if k > verb + 1 and s.at(k + 1).text == "="]
+    labels = [s.at(k).text for k in (position, position - 2) if k > verb + 1 and s.at(k + 1).text == "="]
     if re.fullmatch(fillers, token.text) or any(len(label) > 1 and label in LABELS for label in labels):
         return False
-    announces = s.value_after(place) in {*slots.values()} - {None, slots["took"]}
+    announces = s.value_after(position) in {*slots.values()} - {None, slots["took"]}
     return not (announces and token.words and len(token.text) > 1)
 
 
 def broadcast(s: Sentence) -> Reading | None:
-    """Messages that go to all processes."""
-    if not (found := _verb(s, deliver=r"deliver(?:s|ed|ing)?", broadcast=r"(?:broad|multi)cast\w*")):
+    """Reads broadcasts and their deliveries."""
+    if not (action := _verb(s, deliver=r"deliver(?:s|ed|ing)?", broadcast=r"(?:broad|multi)cast\w*")):
         return None
-    named = _first(s.labelled("id msgid messageid message msg"), s.value_after(found[1], loose=True))
-    return Reading(f"broadcast.{found[0]}", found[1], {"message_id": named})
+    named = _first(s.labelled("id msgid messageid message msg"), s.value_after(action[1], loose=True))
+    return Reading(f"broadcast.{action[0]}", action[1], {"message_id": named})
 
 
 def message(s: Sentence) -> Reading | None:
-    """Messages between processes, and logical clocks."""
+    """Reads messages between processes, and logical clocks."""
     slots = {"vclock": s.like(CLOCK), "lamport": s.labelled(COLUMNS["lamport"])}
-    if slots["lamport"] is None and not s.places(RECEIVES):  # a receiver may name the time of the message
+    if slots["lamport"] is None and not s.positions(RECEIVES):  # a receiver may log the message's timestamp
         slots["lamport"] = s.labelled("timestamp")
-    if not (found := _verb(s, receive=RECEIVES, send=SENDS)):
+    if not (action := _verb(s, receive=RECEIVES, send=SENDS)):
         return Reading("internal", len(s.tokens) - 1, slots) if {*slots.values()} != {None} else None
-    end = "to" if found[0] == "send" else "from"
+    end = "to" if action[0] == "send" else "from"
     slots |= {end: s.labelled(end, loose=True)}
-    named = _first(s.labelled("id msgid messageid message msg seq"), s.value_after(found[1]))
-    return Reading(*found, {**slots, "message_id": named})
+    named = _first(s.labelled("id msgid messageid message msg seq"), s.value_after(action[1]))
+    return Reading(*action, {**slots, "message_id": named})

@@ -1,4 +1,4 @@
-"""The shape of a text log's lines: a regular expression whose groups are columns, found from the lines themselves."""
+"""Infers the shape of a text log's lines, as a regular expression whose groups are the columns."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from tracekit.mappings.drafts.guesses import TIMES, outcome_of, word_list
 from tracekit.mappings.rows import PAIRS
 
 PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
-"""How most names of processes look: n1, node-2."""
+"""Matches typical names of processes: n1, node-2."""
 
-MOST = 0.7
-"""Share of the lines that must have a part."""
-SAMPLE, LONGEST, START = 2000, 1000, 200
-"""Lines that are looked at, characters of each, and characters in which its next part ends."""
+MIN_SHARE = 0.7
+"""The share of lines that must have a part."""
+SAMPLE, MAX_LINE, MAX_PART = 2000, 1000, 200
+"""The limits on lines examined, on characters per line, and on characters in which the next part must end."""
 LEVELS = "|".join(word_list("levels"))
 PARTS = (
     *((rf"(?:{expression})(?!\d)", "time", r"\S+") for expression, _ in TIMES),
@@ -29,17 +29,17 @@ PARTS = (
         for expression, _ in TIMES
         if ":" in expression
     ),
-    (r"[A-Z], \[\S+(?= #\d+\])", "time", r"\w, \[(?<>[^ ]+)"),  # as Ruby writes, and then the process
+    (r"[A-Z], \[\S+(?= #\d+\])", "time", r"\w, \[(?<>[^ ]+)"),  # Ruby's format, followed by the pid
     (r"#\d+\]", "pid", r"#(?<>\d+)\]"),
     (r"\[(?:t|ts|time)= *[\d.]+\w*\]", "time", r"\[\w+= *(?<>[^\]]*)\]"),
     (r"\[ *(?:[\d.]+ ?[mu]?s|\d+\.\d+)\]", "time", r"\[ *(?<>[^\]]*)\]"),
     (r"\[?[\w/.-]+\.[a-z]+:\d+\]?:?(?= )", "code", r"(?<>\S+)"),
     (r"\[[^\]]*\d:\d\d:\d[^\]]*\]", "time", r"\[(?<>[^\]]*)\]"),
     (rf"(?i:\[?(?:{LEVELS})\b(?: *\])?:?)", "level", r"\[?(?<>\w+)(?: *\])?:?"),
-    (r"[IWEF](?=\d{4} \d\d:)", "level", r"(?<>[IWEF])"),  # as Kubernetes writes
-    (r"[\w.-]+(?= [\w./-]+\[\d+\]: )", "node", r"(?<>[\w.-]+)"),  # as syslog writes, and then who there
+    (r"[IWEF](?=\d{4} \d\d:)", "level", r"(?<>[IWEF])"),  # Kubernetes
+    (r"[\w.-]+(?= [\w./-]+\[\d+\]: )", "node", r"(?<>[\w.-]+)"),  # syslog's host, followed by the program
     (r"[\w./-]+\[\d+\]:(?= )", "logger", r"(?<>[\w./-]+)\[\d+\]:"),
-    (r"[\w.-]+ +\|(?= )", "node", r"(?<>[\w.-]+) +\|"),  # as Docker Compose writes
+    (r"[\w.-]+ +\|(?= )", "node", r"(?<>[\w.-]+) +\|"),  # Docker Compose
     (r"(?:\d+(?:\.\d+)?|\[\d+(?:\.\d+)?\])(?= )", "number", r"\[?(?<>[\d.]+)\]?"),
     (r"(?i:client|process|node|server|worker|thread|replica|site) (?:\d+:?|\w+:)(?= )", "node", r"(?<>\w+ \w+):?"),
     (rf"\[?{PROCESS}\]?(?::(?!\d)|(?= ))", "node", r"\[?(?<>[\w-]*\d)\]?:?"),
@@ -50,18 +50,18 @@ PARTS = (
     (r"[A-Z][A-Z\d]{3}(?= (?:S\d|\d{10}))", "topic", r"(?<>\w+)"),
     (r"\S+(?= \[?\d\S*(?: \w+ \d+)?[ T]\d\d:\d\d:)", "logger", r"(?<>\S+)"),
 )
-"""What may stand before the message, the surest first: how it looks, what it is called, and how to write it shortly."""
+"""The parts that may precede the message, most certain first: a pattern, a name, and a short pattern for the draft."""
 GAPS = (" +-- : ", r" +(?:-+|[|:]) +", r"\s+", r"\s*")
 LOOKS = (
     *((expression, "time") for expression, _ in TIMES),
     (r"/\S*", "path"), (r"[1-5]\d\d", "status"), (r"\d+(?:\.\d+)?(?:ns|us|µs|ms|s)", "took"),
 )  # fmt: skip
-"""Words that say by their look what they are."""
+"""Words whose form shows what they are."""
 WORD = re.compile(r"\[[^\]]*\]|\S+")
 OPENING, CLOSING = "\"'([{<", "\"')]}>,;:."
 KEYED = re.compile(r"([A-Za-z][\w.-]{0,60})'?(=|: ?)(\"[^\"]*\"|\[[^\]]*\]|[^\s,;]*)")
 TOOK = re.compile(r"\b(took|elapsed|duration|latency) \d+(?:\.\d+)?[mnuµ]?s\b")
-MOST_KEYS = 60
+MAX_KEYS = 60
 TEXT = "(?<text>.*)"
 ACCESS = r'^(?<client>\S+) \S+ \S+ \[(?<time>[^\]]*)\] "(?<method>\w+) (?<path>\S+)[^"]*" (?<status>\d+)'
 """The Common Log Format of web servers."""
@@ -69,24 +69,27 @@ JSON = r'(?<text>[^{]*)(?<json>\{".*\})?'
 
 
 def patterns_of(lines: Sequence[str]) -> list[str]:
-    """Expressions that fit most lines, the likeliest first; names of groups are words of the log where it has some.
+    """Returns patterns that match most lines, most likely first. Groups are named after the log's words if possible.
 
-    First what stands before the message (time, level, a name), then the message: ``key=value`` pairs, one text, or
-    its words, where most messages have as many.
+    A pattern matches the prefix (time, level, name) and then the message. The message is ``key=value`` pairs, one
+    string, or separate words if most messages have the same number of them.
     """
-    rests = [line[:LONGEST] for line in lines[:SAMPLE] if line.strip()]
-    if _share(re.sub(r"\?<\w+>", "", ACCESS), rests) >= MOST:
-        return [ACCESS + (f"(?<{PAIRS}>.*)" if _share(r".* \w+=", rests) >= MOST else r"(?:.* (?<took>\d+\.\d+))?")]
-    stamped = [line for line in rests if re.search(r"\d\d:\d\d:\d\d", line[:START])]
-    rests = stamped if len(stamped) * 5 > len(rests) else rests  # the others are banners and stack traces
+    rests = [line[:MAX_LINE] for line in lines[:SAMPLE] if line.strip()]
+    if _share(re.sub(r"\?<\w+>", "", ACCESS), rests) >= MIN_SHARE:
+        return [
+            ACCESS + (f"(?<{PAIRS}>.*)" if _share(r".* \w+=", rests) >= MIN_SHARE else r"(?:.* (?<took>\d+\.\d+))?")
+        ]
+    stamped = [line for line in rests if re.search(r"\d\d:\d\d:\d\d", line[:MAX_PART])]
+    rests = stamped if len(stamped) * 5 > len(rests) else rests  # the rest are banners and stack traces
     pattern, names = "^", Counter[str]()
     while names.total() < 10:
-        least = 1 if names["time"] else MOST  # a line with a time is an event, which no later part may exclude
+        # every line with a time is an event, so later parts must match all of them
+        least = 1 if names["time"] else MIN_SHARE
         parts = (part for part in PARTS if part[1] != "time" or not names["time"])
-        found = next((part for part in parts if _share(part[0], rests) >= least), None)
-        if found is None:
+        prefix = next((part for part in parts if _share(part[0], rests) >= least), None)
+        if prefix is None:
             break
-        look, name, short = found
+        look, name, short = prefix
         if name == "time":
             spaces = max(len(match[0].split()) for line in rests if (match := re.match(look, line))) - 1
             short = short.replace(r"\S+", r"\S+ +" * spaces + r"\S*\d\S*")
@@ -98,96 +101,99 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
         pattern += gap
         expression = re.compile(look + gap)
         rests = [line[match.end() :] for line in rests if (match := expression.match(line))]
-    keyed, worded = _keyed(rests, names.copy()), _worded(rests, names.copy())
+    keyed, worded = _pairs_pattern(rests, names.copy()), _words_pattern(rests, names.copy())
     messages = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
-    messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MOST) + messages
+    messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MIN_SHARE) + messages
     return [pattern + message for message in messages if message]
 
 
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
-    """Names for the columns of a table without a header, by the look of their cells."""
+    """Names the columns of a table without a header, by the form of their cells."""
     columns, names = [set(cells) - {""} for cells in zip(*rows, strict=True)], Counter[str]()
     looks = (*LOOKS, (r"(?i)(?:c|p|t|w|client|thread|worker)[-_]?\d+", "client"))
-    found = [
+    guessed = [
         next((name for look, name in looks if cells and all(re.fullmatch(look, cell) for cell in cells)), "column")
         for cells in columns
     ]
-    for place, cells in enumerate(columns):
-        if found[place] in ("column", "status"):
-            found[place] = "status" if 0 < len(cells) < 6 and all(map(outcome_of, cells)) else "column"
-    moments = iter(["start", "end"] if found.count("time") == 2 else [])
-    return [_name(next(moments, name) if name == "time" else name, names) for name in found]
+    for position, cells in enumerate(columns):
+        if guessed[position] in ("column", "status"):
+            guessed[position] = "status" if 0 < len(cells) < 6 and all(map(outcome_of, cells)) else "column"
+    bounds = iter(["start", "end"] if guessed.count("time") == 2 else [])
+    return [_name(next(bounds, name) if name == "time" else name, names) for name in guessed]
 
 
 def _grows(expression: str, lines: Sequence[str]) -> bool:
-    """Whether the numbers that lines begin with never fall: a clock, or a count of lines."""
+    """Whether the numbers at the start of the lines never decrease, like a clock or a line counter."""
     numbers = [float(match[0].strip("[]")) for line in lines if (match := re.match(expression, line))]
     return numbers == sorted(numbers) and len(set(numbers)) > 1
 
 
 def _share(expression: str, lines: Sequence[str]) -> float:
-    """How many of the lines begin so."""
+    """Returns the share of lines that start with a match."""
     compiled = re.compile(expression)
-    return sum(compiled.match(line, 0, START) is not None for line in lines) / max(len(lines), 1)
+    return sum(compiled.match(line, 0, MAX_PART) is not None for line in lines) / max(len(lines), 1)
 
 
 def keys_of(lines: Sequence[str]) -> list[str]:
-    """The keys of ``key=value`` pairs, the most frequent first."""
-    found = Counter(match[1] for line in lines[:SAMPLE] for match in KEYED.finditer(line[:LONGEST]))
-    found.update(match[1] for line in lines[:SAMPLE] for match in TOOK.finditer(line[:LONGEST]))
-    return [key for key, _ in found.most_common(MOST_KEYS)]
+    """Returns the keys of ``key=value`` pairs, most frequent first."""
+    counts = Counter(match[1] for line in lines[:SAMPLE] for match in KEYED.finditer(line[:MAX_LINE]))
+    counts.update(match[1] for line in lines[:SAMPLE] for match in TOOK.finditer(line[:MAX_LINE]))
+    return [key for key, _ in counts.most_common(MAX_KEYS)]
 
 
-def _keyed(rests: Sequence[str], names: Counter[str]) -> str:
-    """Of messages such as ``vote granted term=3 from=n2``: the words before the first pair, then all pairs."""
+def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
+    """Returns a pattern for messages such as ``vote granted term=3 from=n2``: leading words, then the pairs."""
     for sign in ("=", ":"):
-        found = [[match.start() for match in KEYED.finditer(rest) if match[2][0] == sign] for rest in rests]
-        if rests and sum(len(places) >= 2 for places in found) >= MOST * len(rests):
-            before = [rest[: places[0]].strip() if places else rest for rest, places in zip(rests, found, strict=True)]
+        starts = [[match.start() for match in KEYED.finditer(rest) if match[2][0] == sign] for rest in rests]
+        if rests and sum(len(positions) >= 2 for positions in starts) >= MIN_SHARE * len(rests):
+            before = [
+                rest[: positions[0]].strip() if positions else rest
+                for rest, positions in zip(rests, starts, strict=True)
+            ]
             alike = len({len(WORD.findall(words)) for words in before}) == 1
-            words = (_worded(before, names) if alike else "") or r"(?<text>(?:[^\s=:]+ +)*)"
+            words = (_words_pattern(before, names) if alike else "") or r"(?<text>(?:[^\s=:]+ +)*)"
             return (words if any(re.search(r"\w", text) for text in before) else "") + f"(?<{PAIRS}>.*)"
     return ""
 
 
-def _worded(rests: Sequence[str], names: Counter[str]) -> str:
-    """Of messages with the same number of words: constant words, and one group for each that differs."""
+def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
+    """Returns a pattern for messages with the same number of words, with a group for each word that varies."""
     split = [WORD.findall(rest) for rest in rests]
     length, number = Counter(map(len, split)).most_common(1)[0] if split else (0, 0)
-    if number < MOST * len(rests) or not 0 < length <= 20:
+    if number < MIN_SHARE * len(rests) or not 0 < length <= 20:
         return ""
     alike = [tokens for tokens in split if len(tokens) == length]
-    columns = [[tokens[place] for tokens in alike] for place in range(length)]
-    if not all(map(_regular, columns)):  # sentences of different sorts
+    columns = [[tokens[position] for tokens in alike] for position in range(length)]
+    if not all(map(_is_regular, columns)):  # the messages are of different kinds
         return ""
     written, before, known = [], "", len(names)
-    for place, tokens in enumerate(columns):
+    for position, tokens in enumerate(columns):
         if len(set(tokens)) == 1 and re.fullmatch(r"\W*([A-Za-z]{2,})?\W*", tokens[0]):
             written.append(re.escape(tokens[0]))
             before = tokens[0].strip(OPENING + CLOSING + "=")
         else:
-            written.append(_slot(tokens, before if before.isalpha() else "", place, names))
+            written.append(_slot(tokens, before if before.isalpha() else "", position, names))
             before = ""
     if number < len(rests) and all(name.startswith("word") for name in list(names)[known:]):
-        return ""  # the others say something else
+        return ""  # the remaining messages say something else
     return " +".join(written) + r"(?:\s|$)"
 
 
-def _regular(tokens: Sequence[str]) -> bool:
-    """Whether words at one place are data, or one of a few words that come again."""
+def _is_regular(tokens: Sequence[str]) -> bool:
+    """Whether the words at one position are data, or come from a small recurring set."""
     few = set(tokens)
     return few != {"to", "from"} and (len(few) <= max(1, len(tokens) // 2) or all(re.search(r"\d", t) for t in few))
 
 
-def _slot(tokens: Sequence[str], before: str, place: int, names: Counter[str]) -> str:
-    """A group for words that differ, without the quotes, brackets and points around them; ``id=7`` is called id."""
+def _slot(tokens: Sequence[str], before: str, position: int, names: Counter[str]) -> str:
+    """Returns a group for a varying word, without its surrounding punctuation. ``id=7`` is named id."""
     key = re.match(r"[A-Za-z][\w.-]*=", tokens[0])
     sign = key[0] if key and all(token.startswith(key[0]) for token in tokens) else ""
     inner = [token.removeprefix(sign).lstrip(OPENING).rstrip(CLOSING) for token in tokens]
     look = next((name for expression, name in LOOKS if all(re.fullmatch(expression, word) for word in inner)), "")
     if not look and names["status"] and all(re.fullmatch(r"\d+\.\d+", word) for word in inner):
         look = "took"  # as in the logs of web servers
-    name = _name(sign[:-1] or before or look or f"word{place + 1}", names)
+    name = _name(sign[:-1] or before or look or f"word{position + 1}", names)
     if any(" " in word for word in inner):
         return rf"{re.escape(sign)}\[(?<{name}>[^\]]*)\]"
     parts = [token.removeprefix(sign).partition(core) for token, core in zip(tokens, inner, strict=True) if core]
@@ -197,7 +203,7 @@ def _slot(tokens: Sequence[str], before: str, place: int, names: Counter[str]) -
 
 
 def _name(text: str, names: Counter[str]) -> str:
-    """A group's name: letters, digits and underscores, none twice."""
+    """Returns a unique group name made of letters, digits and underscores."""
     name = re.sub(r"\W+", "_", text).strip("_") or "column"
     name = f"_{name}" if name[0].isdigit() else name
     names[name] += 1
