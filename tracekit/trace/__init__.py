@@ -1,1 +1,1 @@
-"""What a recorded execution is: the schema, the columns, the native file."""
+"""A recorded execution: its schema, its columns, and the native file format."""

@@ -1,4 +1,4 @@
-"""From raw columns, as a file or a recorder gave them, to a valid Trace; what cannot be used is set aside, counted."""
+"""Builds a valid Trace from the raw columns of a file or a recorder. Unusable input is skipped and counted."""
 
 from __future__ import annotations
 
@@ -33,20 +33,21 @@ def assemble(
     inferred: tuple[str, ...] = (),
     unsigned: Collection[str] = (),
 ) -> Trace:
-    """Checks the columns against the schema and builds the trace. O(n).
+    """Validates the columns against the schema and builds the trace. O(n).
 
     Parameters
     ----------
-    columns: by the schema's names, all of one length; `process` and `kind` are required.
-    at: what an error names as its place.
-    processes: declared order of the vector components; empty: order of appearance (then no list clocks are possible).
-    set_aside: what the caller had to set aside before.
-    unsigned: columns that were unsigned in the file: what is negative here was 2^63 or above there.
+    columns: under the schema's names, all of the same length. `process` and `kind` are required.
+    at: the location to name in errors.
+    processes: the declared order of vector components. If empty, processes are in order of appearance, and there can be
+        no vector clocks.
+    set_aside: what the caller has already skipped.
+    unsigned: the columns that were unsigned in the file, where a negative value here was 2^63 or more.
 
     Raises
     ------
-    TracekitError: TK103 a required column is missing, TK104 a column has a wrong type, TK106 vector clocks whose
-        components nobody named.
+    TracekitError: TK103 if a required column is missing, TK104 if a column has the wrong type, TK106 if nothing names
+        the components of vector clocks.
     """
     columns = _with_steps(columns)
     _require(columns, at)
@@ -58,7 +59,7 @@ def assemble(
             want="metadata tracekit.processes, a JSON list of process names in the order of the components",
             help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
         )
-    log = _Log(columns, path or at)
+    log = _SkipLog(columns, path or at)
     process_column = _text(columns["process"])
     names = _texts(process_column)
     kind = _kind_codes(_text(columns["kind"]))
@@ -73,8 +74,8 @@ def assemble(
     same = np.array_equal(table[:-1], np.arange(len(names)))
     process = process_column.values if same else table[process_column.values]
     rest = {k: v for k, v in columns.items() if k not in ("process", "kind", "seq")}
-    rest.update(_fields_set_aside(rest, components, log))
-    rest.update(_numbers_set_aside(rest, unsigned, log))
+    rest.update(_drop_invalid_clocks(rest, components, log))
+    rest.update(_drop_out_of_range(rest, unsigned, log))
     good = None
     if bad.any():
         good = np.flatnonzero(~bad)
@@ -98,14 +99,14 @@ def assemble(
 
 
 def file_order(process: NDArray[np.int32], processes: int) -> NDArray[np.int64]:
-    """Shape (n,): how many earlier rows have the same process. O(n)."""
+    """Returns, for each row, the number of earlier rows with the same process. O(n)."""
     seq = np.empty(len(process), np.int64)
     kernels("order", work=len(process)).file_order(process, np.zeros(processes, np.int64), seq)
     return seq
 
 
-class _Log:
-    """What was set aside, each with its place."""
+class _SkipLog:
+    """Records skipped rows and fields with their locations."""
 
     def __init__(self, columns: Mapping[str, AnyColumn], path: str) -> None:
         self.source = columns.get("source")
@@ -121,12 +122,12 @@ class _Log:
         return f"{(self.source.at(row) if self.source is not None else None) or self.path}:{line}"
 
     def rows(self, mask: Bool, reason: str, column: AnyColumn) -> Bool:
-        """Notes whole rows; returns the mask."""
+        """Records whole rows as skipped, and returns the mask."""
         self._note(mask, reason, column, None)
         return mask
 
     def fields(self, mask: Bool, reason: str, column: AnyColumn, name: str) -> Bool:
-        """Notes single values; returns the mask."""
+        """Records single values as skipped, and returns the mask."""
         self._note(mask, reason, column, name)
         return mask
 
@@ -144,7 +145,7 @@ class _Log:
 
 
 def _with_steps(columns: Mapping[str, AnyColumn]) -> Mapping[str, AnyColumn]:
-    """Tables cannot hold lists of mixed types, so `txn` may come as JSON texts."""
+    """Parses `txn` if it is JSON, which it may be because tables cannot hold lists of mixed types."""
     texts = columns.get("txn")
     if not isinstance(texts, Column) or texts.texts is None or _empty(texts):
         return columns
@@ -172,18 +173,18 @@ def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
 
 
 def describe(column: AnyColumn) -> str:
-    """The type of a column in the schema's words: ``list<int64>``."""
+    """Returns a column's type as the schema writes it, such as ``list<int64>``."""
     if isinstance(column, ListColumn):
         if isinstance(column.items, Column):
             return f"list<{describe(column.items)}>"
         return f"list<struct<{', '.join(column.items)}>>"
     if column.texts is None and column.values.dtype == np.int32:
-        return "int64"  # kept in half of it, where all numbers fit
+        return "int64"  # stored in 32 bits because all values fit
     return "string" if column.texts is not None else str(column.values.dtype)
 
 
 def _empty(column: AnyColumn) -> bool:
-    """A column without any value fits every type: writers of optional columns often do not know theirs."""
+    """Whether a column has no values. It then fits any type, since writers often do not know an empty column's."""
     return not column.present.any()
 
 
@@ -220,7 +221,7 @@ def fits(column: AnyColumn, kind: Type) -> bool:
 
 def _text(column: AnyColumn) -> Column:
     assert isinstance(column, Column)
-    if column.texts is None:  # a required column without any value
+    if column.texts is None:  # a required column without any values
         import pyarrow as pa
 
         return Column(np.full(len(column), -1, np.int32), np.zeros(len(column), np.bool_), pa.array([], pa.string()))
@@ -254,8 +255,8 @@ def _kind_codes(column: Column) -> NDArray[np.int8]:
     return codes
 
 
-def _fields_set_aside(columns: Mapping[str, AnyColumn], components: int, log: _Log) -> dict[str, AnyColumn]:
-    """Columns of clocks and times without the values that no clock can have."""
+def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log: _SkipLog) -> dict[str, AnyColumn]:
+    """Returns the clock columns that change when impossible timestamps are removed."""
     changed: dict[str, AnyColumn] = {}
     lamport = columns.get("lamport")
     if isinstance(lamport, Column) and _is_int(lamport) and lamport.values.min(initial=0) < 0:
@@ -283,12 +284,14 @@ def _fields_set_aside(columns: Mapping[str, AnyColumn], components: int, log: _L
     return changed
 
 
-LONGEST = 1 << 62
-"""In ns, 146 years. Times within it can be subtracted from one another; recorders that have none write the extremes."""
+MAX_TIME_NS = 1 << 62
+"""146 years in ns. Smaller times can be subtracted safely, and some recorders write extreme values for "no time"."""
 
 
-def _numbers_set_aside(columns: Mapping[str, AnyColumn], unsigned: Collection[str], log: _Log) -> dict[str, AnyColumn]:
-    """Columns of numbers without those that a trace cannot hold, or that are no times."""
+def _drop_out_of_range(
+    columns: Mapping[str, AnyColumn], unsigned: Collection[str], log: _SkipLog
+) -> dict[str, AnyColumn]:
+    """Returns the numeric columns that change when out-of-range values are removed."""
     changed: dict[str, AnyColumn] = {}
     for name in unsigned:
         column = columns.get(name)
@@ -299,9 +302,9 @@ def _numbers_set_aside(columns: Mapping[str, AnyColumn], unsigned: Collection[st
         column = changed.get(name, columns.get(name))
         if not isinstance(column, Column) or not _is_int(column):
             continue
-        if column.values.min(initial=0) > -LONGEST and column.values.max(initial=0) < LONGEST:
+        if column.values.min(initial=0) > -MAX_TIME_NS and column.values.max(initial=0) < MAX_TIME_NS:
             continue
-        bad = column.present & ((column.values <= -LONGEST) | (column.values >= LONGEST))
+        bad = column.present & ((column.values <= -MAX_TIME_NS) | (column.values >= MAX_TIME_NS))
         log.fields(bad, f"{name} is further from 0 than 146 years (2^62 ns)", column, name)
         changed[name] = Column(column.values, column.present & ~bad)
     return changed

@@ -1,4 +1,4 @@
-"""TraceBuilder: events one by one, or columns in bulk, into a Trace. For recorders and for readers of small formats."""
+"""Builds a Trace from single events or whole columns. It is meant for recorders and for readers of small formats."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ ARROW_TYPES: dict[Type, pa.DataType | None] = {
     Type.TEXTS: pa.list_(pa.string()),
     Type.TRANSACTION: None,
 }
-"""What a column of the type is in Arrow; None: found from the values."""
+"""The Arrow type for each type of the schema. None means that it is inferred from the values."""
 
 
 class TraceBuilder:
-    """Collects events; columns are sparse until `build`.
+    """Collects events. Columns stay sparse until `build`.
 
-    `add` costs about a microsecond and a half an event plus a fraction of one a field.
+    `add` takes about 1.5 microseconds per event, plus a fraction of a microsecond per field.
     """
 
     def __init__(self, processes: Sequence[str] = (), run: Run | None = None) -> None:
@@ -45,10 +45,7 @@ class TraceBuilder:
         return self.count
 
     def add(self, fields: Mapping[str, Any]) -> int:
-        """Appends one event given by its columns (`process` and `kind` among them); absent and None are the same.
-
-        Returns the event's row.
-        """
+        """Appends one event and returns its row. `process` and `kind` are required, and None means absent."""
         row = self.count
         columns = self._columns
         for name, value in fields.items():
@@ -72,10 +69,10 @@ class TraceBuilder:
         inferred: tuple[str, ...] = (),
         columns: Mapping[str, AnyColumn] | None = None,
     ) -> Trace:
-        """The trace of all events added so far, and of whole columns gathered elsewhere, one value for each of them.
+        """Returns the trace of all events added so far. `columns` adds whole columns, with a value for each event.
 
-        Raises TracekitError like `assemble`; TK104 as well for a value that no column can hold, or that does not go
-        with the ones before it.
+        Raises TracekitError like `assemble`, and TK104 for a value that no column can hold or whose type differs from
+        that of earlier values.
         """
         columns = {
             **(columns or {}),
@@ -97,28 +94,28 @@ class TraceBuilder:
     def _column(self, name: str, rows: list[int], values: list[Any], at: str) -> AnyColumn:
         try:
             array = _array(name, values)
-        except _REFUSALS:
-            raise self._refused(name, rows, values, at) from None
+        except _CONVERSION_ERRORS:
+            raise self._column_error(name, rows, values, at) from None
         if len(rows) == self.count:
             return from_arrow(array)
         where = np.full(self.count, -1, np.int64)
         where[rows] = np.arange(len(rows))
         return from_arrow(array.take(pa.array(where, mask=where < 0)))
 
-    def _refused(self, name: str, rows: list[int], values: list[Any], at: str) -> TracekitError:
-        """What is wrong with a column: the first value with which it cannot be made. O(n log n)."""
+    def _column_error(self, name: str, rows: list[int], values: list[Any], at: str) -> TracekitError:
+        """Returns the error for the first value that a column cannot hold, found by bisection. O(n log n)."""
         good, bad = 0, len(values)
         while bad - good > 1:
             middle = (good + bad) // 2
             try:
                 _array(name, values[:middle])
                 good = middle
-            except _REFUSALS:
+            except _CONVERSION_ERRORS:
                 bad = middle
         value, first = values[good], values[0]
-        found = f"{_shown(value)} ({type(value).__name__})"
+        found = f"{_quote(value)} ({type(value).__name__})"
         if good and type(value) is not type(first):
-            found += f", after {_shown(first)} ({type(first).__name__}) at event {rows[0]}"
+            found += f", after {_quote(first)} ({type(first).__name__}) at event {rows[0]}"
         types = "int64, float64, bool, text, or a list of one of these, the same at all events"
         return TracekitError(
             "TK104",
@@ -131,7 +128,7 @@ class TraceBuilder:
         )
 
 
-_REFUSALS = (ValueError, TypeError, OverflowError, pa.ArrowException)
+_CONVERSION_ERRORS = (ValueError, TypeError, OverflowError, pa.ArrowException)
 """What Arrow raises for values that it cannot put into a column."""
 
 
@@ -144,7 +141,7 @@ def _array(name: str, values: list[Any]) -> pa.Array:
     return array
 
 
-def _shown(value: Any) -> str:
+def _quote(value: Any) -> str:
     text = ascii(value)
     return text if len(text) <= 80 else f"{text[:80]}..."
 

@@ -1,6 +1,6 @@
-"""Columns of a trace: arrays with a mask for absent values; text as codes into a list of distinct texts.
+"""The columns of a trace: arrays with a mask for absent values. Strings are dictionary-encoded.
 
-Everything is built from Arrow batches, one batch at a time, into arrays allocated once.
+Columns are built from Arrow batches, one batch at a time, into arrays that are allocated once.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-# pyarrow.compute only passes these on, after it has spent a tenth of a small analysis on writing docstrings.
+# Importing pyarrow.compute, which only re-exports these, would take a tenth of a small analysis to generate docstrings.
 from pyarrow._compute import MatchSubstringOptions, call_function
 
 from tracekit.base.arrays import Bool, Int64
@@ -21,14 +21,14 @@ from tracekit.base.arrays import Bool, Int64
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Column:
-    """One value a row.
+    """A column with at most one value per row.
 
     Attributes
     ----------
-    values: shape (n,). int64, float64 or bool; int32 codes where ``texts`` is set; int32 also for the members of
-        vector clocks that fit. What stands where ``valid`` is false means nothing (codes are -1 there).
-    valid: shape (n,), true where the row has a value; None where every row has.
-    texts: the distinct texts that the codes point at, an Arrow string array; None for numbers.
+    values: shape (n,), of type int64, float64 or bool. It is int32 for the codes of strings, and for the entries of
+        vector clocks that fit. A value is meaningless where ``valid`` is false; a code is -1 there.
+    valid: shape (n,), true where the row has a value. None if every row has one.
+    texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
     """
 
     values: NDArray[Any]
@@ -40,15 +40,15 @@ class Column:
 
     @property
     def present(self) -> Bool:
-        """Shape (n,): true where the row has a value."""
+        """Which rows have a value, shape (n,)."""
         return np.ones(len(self.values), np.bool_) if self.valid is None else self.valid
 
     def has(self, rows: Int64) -> Bool:
-        """Whether each of some rows has a value."""
+        """Returns which of the given rows have a value."""
         return np.ones(len(rows), np.bool_) if self.valid is None else self.valid[rows]
 
     def at(self, row: int) -> str | int | float | bool | None:
-        """The value at a row, None where it has none."""
+        """Returns a row's value, or None."""
         if self.valid is not None and not self.valid[row]:
             return None
         value = self.values[row]
@@ -57,7 +57,7 @@ class Column:
         return value.item()  # type: ignore[no-any-return]
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
-        """Whether rows have other values than their counterparts: both have one, and not the same. NaN is itself."""
+        """Returns which pairs of rows both have a value, and a different one. NaN equals itself."""
         here, there = self.values[first], self.values[second]
         differ: Bool = here != there
         if self.values.dtype.kind == "f":
@@ -65,24 +65,24 @@ class Column:
         return differ if self.valid is None else differ & self.valid[first] & self.valid[second]
 
     def code(self, text: str) -> int:
-        """The code of a text, -1 where no row has it."""
+        """Returns the code of a string, or -1 if no row has it."""
         assert self.texts is not None, "only text has codes"
-        if len(self.texts) > 1000:  # in a log they may all differ
+        if len(self.texts) > 1000:  # in a log, every row may have a different string
             return int(self.texts.index(text).as_py())
         texts = self.texts.to_pylist()
         return texts.index(text) if text in texts else -1
 
     def text(self, code: int) -> str:
-        """The text of a code."""
+        """Returns the string for a code."""
         assert self.texts is not None, "only text has codes"
         return str(self.texts[int(code)].as_py())
 
     def take(self, rows: NDArray[Any]) -> Column:
-        """The column of some rows, in the order asked for; codes keep their meaning."""
+        """Returns the given rows, in the given order. Codes keep their meaning."""
         return Column(self.values[rows], None if self.valid is None else self.valid[rows], self.texts)
 
     def to_arrow(self) -> pa.Array:
-        """The column as an Arrow array; text comes dictionary-encoded."""
+        """Returns the column as an Arrow array. Strings are dictionary-encoded."""
         mask = None if self.valid is None else ~self.valid
         if self.texts is None:
             return pa.array(self.values, mask=mask)
@@ -91,12 +91,12 @@ class Column:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class ListColumn:
-    """A list a row: row i holds ``items[offsets[i]:offsets[i + 1]]``.
+    """A column with a list per row. Row i holds ``items[offsets[i]:offsets[i + 1]]``.
 
     Attributes
     ----------
     offsets: int64, shape (n + 1,).
-    items: the members of all lists, back to back; a mapping of columns where members are structs.
+    items: the members of all lists, concatenated. If the members are structs, a column for each field.
     valid: as in `Column`.
     """
 
@@ -109,11 +109,11 @@ class ListColumn:
 
     @property
     def present(self) -> Bool:
-        """Shape (n,): true where the row has a list, be it empty."""
+        """Which rows have a list, even an empty one, shape (n,)."""
         return np.ones(len(self), np.bool_) if self.valid is None else self.valid
 
     def at(self, row: int) -> list[Any] | None:
-        """The list at a row, None where it has none."""
+        """Returns a row's list, or None."""
         if self.valid is not None and not self.valid[row]:
             return None
         span = range(int(self.offsets[row]), int(self.offsets[row + 1]))
@@ -122,7 +122,7 @@ class ListColumn:
         return [{name: column.at(i) for name, column in self.items.items()} for i in span]
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
-        """Whether rows have other lists than their counterparts: both have one, and some member differs. O(members)."""
+        """Returns which pairs of rows both have a list, and a different one. O(members)."""
         sizes = self.offsets[first + 1] - self.offsets[first]
         differ: Bool = sizes != self.offsets[second + 1] - self.offsets[second]
         same = np.flatnonzero(~differ)
@@ -135,7 +135,7 @@ class ListColumn:
         return differ if self.valid is None else differ & self.valid[first] & self.valid[second]
 
     def take(self, rows: NDArray[Any]) -> ListColumn:
-        """The column of some rows, in the order asked for."""
+        """Returns the given rows, in the given order."""
         rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows
         lengths = self.offsets[rows + 1] - self.offsets[rows]
         offsets = np.zeros(len(rows) + 1, np.int64)
@@ -149,7 +149,7 @@ class ListColumn:
         return ListColumn(offsets, items, None if self.valid is None else self.valid[rows])
 
     def to_arrow(self) -> pa.Array:
-        """The column as an Arrow list array."""
+        """Returns the column as an Arrow list array."""
         if isinstance(self.items, Column):
             items = self.items.to_arrow()
             items = items.dictionary_decode() if isinstance(items, pa.DictionaryArray) else items
@@ -166,14 +166,14 @@ AnyColumn = Column | ListColumn
 
 
 class ColumnReader:
-    """Gathers the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch once.
+    """Collects the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch once.
 
     Parameters
     ----------
-    kind: the Arrow type of the column.
-    rows: how many rows all batches have together.
-    members: for lists, an upper bound of the members of all lists together; None: unknown, gathered in chunks.
-    narrow: whether integer members are held in 32 bits while all fit: vector clocks are most of a trace.
+    kind: the column's Arrow type.
+    rows: the total number of rows in all batches.
+    members: for lists, an upper bound on the total number of members. If None, they are collected in chunks.
+    narrow: store integer members in 32 bits while they fit. Vector clocks take up most of a trace.
     """
 
     def __init__(self, kind: pa.DataType, rows: int, members: int | None = None, narrow: bool = False) -> None:
@@ -195,7 +195,7 @@ class ColumnReader:
             self.values = np.empty(rows, np.int32 if self.text else _number_type(kind))
 
     def add(self, batch: pa.Array) -> None:
-        """Takes the next batch."""
+        """Adds the next batch."""
         start, end = self.filled, self.filled + len(batch)
         self.filled = end
         if self.text:
@@ -212,10 +212,10 @@ class ColumnReader:
             self.values[start:end] = numbers_of(batch)
 
     def _add_texts(self, batch: pa.Array, start: int, end: int) -> None:
-        """Codes into the batch's own dictionary, which is mostly that of the batch before."""
+        """Stores codes into the batch's own dictionary, which is usually the same as the previous batch's."""
         assert self.values is not None
         encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
-        self.values[start:end] = _filled(encoded.indices, -1)
+        self.values[start:end] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = texts if texts.type == pa.string() else texts.cast(pa.string())
         if not self.dictionaries or not texts.equals(self.dictionaries[-1][1]):
@@ -223,7 +223,7 @@ class ColumnReader:
 
     def _add_lists(self, batch: pa.Array, start: int, end: int) -> None:
         assert self.offsets is not None
-        lengths = _filled(call_function("list_value_length", [batch]), 0)
+        lengths = _fill_nulls(call_function("list_value_length", [batch]), 0)
         np.cumsum(lengths, out=self.offsets[start + 1 : end + 1])
         self.offsets[start + 1 : end + 1] += self.offsets[start]
         flat = call_function("list_flatten", [batch])
@@ -241,7 +241,7 @@ class ColumnReader:
                 self.member_valid[span] = _mask(flat)
 
     def finish(self) -> AnyColumn:
-        """The whole column."""
+        """Returns the whole column."""
         if self.offsets is not None:
             if self.values is not None:
                 used = int(self.offsets[-1])
@@ -270,30 +270,30 @@ def _flat(array: pa.ChunkedArray) -> Column:
 
 
 def _encode(codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]) -> Column:
-    """Codes that point into one dictionary; from each given row on, they point into that row's."""
+    """Rewrites the codes to refer to one merged dictionary. Each given dictionary applies from its row on."""
     if not dictionaries:
         return Column(codes, None, pa.array([], pa.string()))
     if len(dictionaries) == 1:
         return _without_null_text(codes, dictionaries[0][1])
-    pieces = pa.chunked_array([pa.DictionaryArray.from_arrays(_places(len(texts)), texts) for _, texts in dictionaries])
+    pieces = pa.chunked_array([pa.DictionaryArray.from_arrays(_arange(len(texts)), texts) for _, texts in dictionaries])
     unified = pieces.unify_dictionaries().chunks
     ends = [start for start, _ in dictionaries[1:]] + [len(codes)]
     for (start, _), end, piece in zip(dictionaries, ends, unified, strict=True):
-        codes[start:end] = np.append(_filled(piece.indices, -1), np.int32(-1))[codes[start:end]]
+        codes[start:end] = np.append(_fill_nulls(piece.indices, -1), np.int32(-1))[codes[start:end]]
     return _without_null_text(codes, unified[0].dictionary)
 
 
-def _places(count: int) -> pa.Int32Array:
-    """0, 1, 2, ...; from a buffer: Arrow's own conversion imports pandas where it is installed."""
+def _arange(count: int) -> pa.Int32Array:
+    """Returns 0, 1, 2, ... through a buffer, because Arrow's own conversion imports pandas if it is installed."""
     return pa.Array.from_buffers(pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))])
 
 
 def _without_null_text(codes: NDArray[np.int32], texts: pa.Array) -> Column:
-    """A dictionary may itself hold a null, and equal texts twice; then codes are made anew."""
+    """Builds the column, re-encoding it if the dictionary contains a null or a duplicate."""
     if texts.null_count or len(call_function("unique", [texts])) != len(texts):
         again = pa.DictionaryArray.from_arrays(pa.array(codes, mask=codes < 0), texts).cast(pa.string())
         again = again.dictionary_encode()
-        codes = _filled(again.indices, -1).astype(np.int32)
+        codes = _fill_nulls(again.indices, -1).astype(np.int32)
         texts = again.dictionary
     present = codes >= 0
     return Column(codes, None if present.all() else present, texts)
@@ -308,7 +308,7 @@ def _number_type(kind: pa.DataType) -> type[Any]:
 
 
 def numbers_of(array: pa.Array) -> NDArray[Any]:
-    """An Arrow array of numbers as numpy; what stands at nulls means nothing."""
+    """Returns an Arrow array of numbers as a NumPy array. The values at nulls are meaningless."""
     if pa.types.is_timestamp(array.type) or pa.types.is_duration(array.type):
         array = array.cast(pa.int64())
     if pa.types.is_boolean(array.type):
@@ -318,7 +318,7 @@ def numbers_of(array: pa.Array) -> NDArray[Any]:
     data = array.buffers()[1]
     if data is None:
         return np.zeros(len(array), np.int64)
-    # Through the buffer: Arrow's own conversion imports pandas (0.4 s) where it is installed.
+    # Use the buffer directly, because Arrow's own conversion imports pandas (0.4 s) if it is installed.
     kind = np.dtype(str(array.type) if not pa.types.is_floating(array.type) else f"f{array.type.bit_width // 8}")
     return np.frombuffer(data, kind, count=array.offset + len(array))[array.offset :]
 
@@ -328,13 +328,13 @@ def _fit_int32(numbers: NDArray[Any]) -> bool:
     return bool(numbers.min() >= kind.min and numbers.max() <= kind.max)
 
 
-def _filled(array: pa.Array, value: int) -> NDArray[Any]:
+def _fill_nulls(array: pa.Array, value: int) -> NDArray[Any]:
     numbers = numbers_of(array)
     return np.where(_mask(array), numbers, value) if array.null_count else numbers
 
 
 def _mask(array: pa.Array) -> Bool:
-    """Shape (n,): where an Arrow array that has nulls has values."""
+    """Returns which elements are not null. The array must have some nulls."""
     return _bits(array, 0)
 
 
@@ -348,27 +348,27 @@ def _bits(array: pa.Array, buffer: int) -> Bool:
 
 
 def matching(texts: pa.Array, pattern: str) -> Bool:
-    """Shape (n,): in which texts an expression of RE2 finds something. O(characters)."""
+    """Returns which strings contain a match of an RE2 expression. O(characters)."""
     return numbers_of(call_function("match_substring_regex", [texts], MatchSubstringOptions(pattern)))
 
 
 def is_text(kind: pa.DataType) -> bool:
-    """Whether values of the Arrow type are texts, dictionary-encoded or plain."""
+    """Whether an Arrow type holds strings, dictionary-encoded or plain."""
     kind = kind.value_type if pa.types.is_dictionary(kind) else kind
     return bool(pa.types.is_string(kind) or pa.types.is_large_string(kind) or pa.types.is_null(kind))
 
 
 def is_list(kind: pa.DataType) -> bool:
-    """Whether values of the Arrow type are lists (maps are not)."""
+    """Whether an Arrow type holds lists. Maps do not count."""
     return bool(pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind))
 
 
 def from_arrow(array: pa.Array | pa.ChunkedArray) -> AnyColumn:
-    """One Arrow array as a column.
+    """Converts an Arrow array to a column.
 
     Raises
     ------
-    TypeError: for types that no trace column can have (nested lists, binary, ...); see `supported`.
+    TypeError: if a trace cannot have this type, such as nested lists or binary. See `supported`.
     """
     if not supported(array.type):
         raise TypeError(f"no trace column has type {array.type}")
@@ -379,7 +379,7 @@ def from_arrow(array: pa.Array | pa.ChunkedArray) -> AnyColumn:
 
 
 def supported(kind: pa.DataType) -> bool:
-    """Whether a column of the Arrow type can be held."""
+    """Whether a trace can have a column of this Arrow type."""
     types = pa.types
     if is_list(kind):
         inner = kind.value_type
@@ -399,12 +399,12 @@ def supported(kind: pa.DataType) -> bool:
 
 
 def from_values(values: Iterable[Any], kind: pa.DataType | None = None) -> AnyColumn:
-    """Python values, None where absent, as a column."""
+    """Converts Python values to a column. None is absent."""
     return from_arrow(pa.array(values, type=kind))
 
 
 def texts_of(column: Column) -> Iterator[str]:
-    """The distinct texts of a text column, in code order."""
+    """Yields the distinct strings of a column, in the order of their codes."""
     assert column.texts is not None, "only text has texts"
     texts: list[str] = column.texts.to_pylist()
     return iter(texts)

@@ -1,4 +1,4 @@
-"""What a message carries of its sender's clocks: one line of JSON, in a header or wherever there is room."""
+"""The sender's clocks as a message carries them: one line of JSON, in a header or anywhere else."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ import orjson
 from tracekit.trace.schema import NEMESIS
 
 HEADER = "tracekit"
-"""Name of the message header."""
+"""The name of the message header."""
 
-LONGEST = 1 << 16
-"""Characters of a context that are looked at; ten thousand processes need fewer."""
+MAX_LENGTH = 1 << 16
+"""Longer contexts are rejected. This is enough for thousands of processes."""
 
-LARGEST = 1 << 62
-"""Clock values above are nobody's: a forged one must not drive the clock out of its range."""
+MAX_CLOCK = 1 << 62
+"""No real clock gets this high. The limit keeps a forged value from overflowing the receiver's clock."""
 
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """A send as its receivers learn of it.
+    """What a receiver learns about a send.
 
     Attributes
     ----------
     process: the sender.
-    message: the message's id, unique in the run: the send's public name.
+    message: the message's id, which is the name of the send event and so is unique in the run.
     lamport, vclock: the send's timestamps.
     """
 
@@ -38,7 +38,7 @@ class Context:
     vclock: Mapping[str, int]
 
     def text(self) -> str:
-        """The context as printable ASCII, fit for an HTTP header."""
+        """Returns the context as printable ASCII, suitable for an HTTP header."""
         entry = orjson.dumps(
             {"process": self.process, "message": self.message, "lamport": self.lamport, "vclock": self.vclock}
         )
@@ -46,13 +46,13 @@ class Context:
 
 
 def parse_context(text: object) -> Context | str:
-    """The context that a message carries, or in a few words why it carries none. Never raises; O(length)."""
+    """Returns the context that a message carries, or a short reason why it has none. Never raises. O(length)."""
     if text is None:
         return "none"
     if not isinstance(text, (str, bytes)):
         return f"a {type(text).__name__}, not text"
-    if len(text) > LONGEST:
-        return f"longer than {LONGEST} characters"
+    if len(text) > MAX_LENGTH:
+        return f"longer than {MAX_LENGTH} characters"
     try:
         entry = orjson.loads(text)
     except (ValueError, RecursionError):
@@ -74,14 +74,14 @@ def parse_context(text: object) -> Context | str:
 
 
 def header_of(headers: Any) -> str | bytes | None:
-    """The header ``tracekit`` of a mapping or of pairs, of text or bytes, in any case of letters; None: not there."""
+    """Returns the ``tracekit`` header from a mapping or from pairs, ignoring case, or None if it is missing."""
     try:
         for name, value in headers.items() if hasattr(headers, "items") else headers or ():
             plain = name.decode("latin-1") if isinstance(name, bytes) else name
             if isinstance(plain, str) and plain.lower() == HEADER and isinstance(value, (str, bytes)):
                 return value
     except (TypeError, ValueError):
-        pass  # what is no headers has no such header
+        pass  # the argument is not a collection of headers
     return None
 
 
@@ -90,4 +90,4 @@ def _is_name(value: object) -> TypeGuard[str]:
 
 
 def _is_clock(value: object) -> TypeGuard[int]:
-    return type(value) is int and 0 <= value < LARGEST
+    return type(value) is int and 0 <= value < MAX_CLOCK

@@ -1,4 +1,4 @@
-"""Joining the logs of several processes into the trace of one execution; and what one log says of the others."""
+"""Joins the logs of several processes into the trace of one execution."""
 
 from __future__ import annotations
 
@@ -21,40 +21,41 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
-from tracekit.trace.vectors import reordered
+from tracekit.trace.vectors import reorder
 
 ABSENT = "not recorded here: events of "
 LATE = "not recorded here: the first events of "
 
 
 def as_log(trace: Trace) -> Trace:
-    """The trace of some processes' logs, with what they show to be missing declared as not covered, and stated.
+    """Marks what a partial log shows to be missing as not covered, and says so in `inferred`.
 
-    Processes that a vector clock or a received message names and that have no events; processes whose places (seq) do
-    not begin at 0. What the run declares itself is left as it is.
+    A process is missing if a vector clock or a received message names it but it has no events. Its start is missing if
+    its `seq` does not begin at 0. The run's own declarations take precedence.
     """
     first = first_seqs(trace)
-    absent = [name for name in _named(trace) if name not in first and name != NEMESIS]
+    absent = [name for name in _mentioned_processes(trace) if name not in first and name != NEMESIS]
     late = [name for name, place in first.items() if place > 0 and name != NEMESIS]
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
     coverage.update((name, {"start": False, "end": False}) for name in absent)
-    said = tuple(what + _list(names) for what, names in ((ABSENT, absent), (LATE, late)) if names)
+    notes = tuple(what + _list(names) for what, names in ((ABSENT, absent), (LATE, late)) if names)
     coverage.update(trace.run.coverage)
-    return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, *said))
+    return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, *notes))
 
 
 def join(traces: Sequence[Trace]) -> Trace:
-    """One execution from the logs of its processes, row after row. O(n) for n events, O(n p) for their clocks.
+    """Concatenates the logs of an execution's processes. O(n) for n events, and O(n p) for their clocks.
 
-    A process may be in several logs only where their places (seq) continue each other. Set-asides add up, and the whole
-    is complete only if every log is. `coverage` that a log has of another's process gives way to that process's log.
-
-    An `index` is the total order of one recorder: where several logs have one, it orders nothing between them and is
-    left out, which the trace states. Logs of the same file name keep their folders in `source`.
+    - A process may appear in several logs only if their sequence numbers continue each other.
+    - Skipped rows add up, and the result is complete only if every log is.
+    - A process's own log overrides what other logs say about its `coverage`.
+    - An `index` orders the events of one recorder only. If several logs have one, it is dropped, and the trace says so.
+    - Logs with the same file name keep their folders in `source`.
 
     Raises
     ------
-    TracekitError: TK207 vector clocks too large, TK208 a process in two logs, TK209 logs that declare different runs.
+    TracekitError: TK207 if the vector clocks are too large, TK208 if a process is in two unrelated logs, TK209 if the
+        logs declare different runs.
     """
     if len(traces) == 1:
         return traces[0]
@@ -62,8 +63,8 @@ def join(traces: Sequence[Trace]) -> Trace:
         fragments = [trace for trace in traces if trace.fragment and trace.fragment.combine is combine]
         return join(combine(fragments, [trace for trace in traces if trace not in fragments]))
     _refuse_spans(traces)
-    _continuing(traces)
-    traces = _told_apart(_without_own_index(traces))
+    _require_continuation(traces)
+    traces = _disambiguate_sources(_without_own_index(traces))
     here = [name for trace in traces for name in first_seqs(trace)]
     components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
     owners = [name for name in dict.fromkeys(here) if name in components]
@@ -82,7 +83,7 @@ def join(traces: Sequence[Trace]) -> Trace:
             seq=np.concatenate([trace.seq for trace in traces]),
             kind=np.concatenate([trace.kind for trace in traces]),
             columns={name: _column(name, traces, codes) for name in names},
-            run=_run(traces, set(here)),
+            run=_merge_runs(traces, set(here)),
             set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
             complete=all(trace.complete for trace in traces),
             path=", ".join(Path(trace.path or "a trace").name for trace in traces),
@@ -94,7 +95,7 @@ def join(traces: Sequence[Trace]) -> Trace:
 
 
 def _refuse_spans(traces: Sequence[Trace]) -> None:
-    """Readers of spans number each file's messages from 0: side by side, the same number would mean two messages."""
+    """Refuses several files of spans. Each numbers its messages from 0, so their ids would collide."""
     numbered = [t for t in traces if "span.id" in t and (ids := t.get("message")) is not None and ids.texts is None]
     if len(numbered) > 1:
         raise TracekitError(
@@ -106,19 +107,19 @@ def _refuse_spans(traces: Sequence[Trace]) -> None:
 def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
     if sum("index" in trace for trace in traces) < 2:
         return list(traces)
-    said = "each log counts its own events (index), which orders nothing between them"
+    note = "each log counts its own events (index), which orders nothing between them"
     return [
         replace(
             trace,
             columns={name: column for name, column in trace.columns.items() if name != "index"},
-            inferred=(*(phrase for phrase in trace.inferred if not phrase.startswith("index:")), said),
+            inferred=(*(phrase for phrase in trace.inferred if not phrase.startswith("index:")), note),
         )
         for trace in traces
     ]
 
 
-def _told_apart(traces: Sequence[Trace]) -> list[Trace]:
-    """With the folder before the names of files that several logs have."""
+def _disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:
+    """Prefixes the folder to file names that several logs share."""
     names = [Path(trace.path or "").name for trace in traces]
     return [
         _in_folder(trace) if trace.path and names.count(name) > 1 else trace
@@ -135,15 +136,15 @@ def _in_folder(trace: Trace) -> Trace:
 
 
 def first_seqs(trace: Trace) -> dict[str, int]:
-    """The smallest seq of every process that has events, in order of the processes."""
+    """Returns the smallest seq of each process that has events, in the order of the processes."""
     first = np.full(len(trace.processes), np.iinfo(np.int64).max, np.int64)
     np.minimum.at(first, trace.process, trace.seq)
     present = np.bincount(trace.process, minlength=len(trace.processes)) > 0
     return {name: int(first[code]) for code, name in enumerate(trace.processes) if present[code]}
 
 
-def _named(trace: Trace) -> dict[str, None]:
-    """Processes that must have had events: components of clocks, and senders of what was received."""
+def _mentioned_processes(trace: Trace) -> dict[str, None]:
+    """Returns the processes that must have had events: components of clocks, and senders of received messages."""
     named = dict.fromkeys(trace.processes[: trace.components] if "vclock" in trace else ())
     peer, message = trace.get("peer"), trace.get("message")
     if peer is not None and peer.texts is not None and message is not None:
@@ -156,12 +157,12 @@ def _list(names: Sequence[str]) -> str:
     return ", ".join(names[:5]) + (f" and {len(names) - 5} more" if len(names) > 5 else "")
 
 
-def _places(traces: Iterable[Trace]) -> str:
+def _paths(traces: Iterable[Trace]) -> str:
     return ", ".join(trace.path or "a trace" for trace in traces)
 
 
-def _continuing(traces: Sequence[Trace]) -> None:
-    """Rotated logs of one process continue each other; anything else would be two processes of one name."""
+def _require_continuation(traces: Sequence[Trace]) -> None:
+    """Requires a process's logs to continue each other, as rotated logs do. Otherwise two processes share a name."""
     spans: dict[str, list[tuple[int, int, Trace]]] = {}
     for trace in traces:
         last = np.full(len(trace.processes), -1, np.int64)
@@ -176,7 +177,7 @@ def _continuing(traces: Sequence[Trace]) -> None:
                 raise TracekitError(
                     "TK208",
                     f"process {name} is in two logs that do not continue each other",
-                    at=_places((before, after)),
+                    at=_paths((before, after)),
                     found=f"places (seq) up to {end}, then from {start}",
                     want=f"from {end + 1}, as in a log that was rotated",
                     help="give each process its own name; a restarted process goes on in its own log",
@@ -184,24 +185,24 @@ def _continuing(traces: Sequence[Trace]) -> None:
 
 
 def _column(name: str, traces: Sequence[Trace], codes: Sequence[NDArray[np.int32]]) -> AnyColumn:
-    """The column over all rows, absent where a log has none."""
+    """Returns a column for all rows, with absent values for the logs that lack it."""
     parts: list[AnyColumn | None] = []
     for trace, code in zip(traces, codes, strict=True):
         column = trace.columns.get(name)
         if name == "vclock" and isinstance(column, ListColumn):
-            column = reordered(column, code[: trace.components].astype(np.int64), trace.path or "vclock")
+            column = reorder(column, code[: trace.components].astype(np.int64), trace.path or "vclock")
         parts.append(column if column is not None and column.present.any() else None)
-    return _concatenated(parts, [len(trace) for trace in traces])
+    return _concatenate(parts, [len(trace) for trace in traces])
 
 
-def _concatenated(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyColumn:
-    """The columns one after the other, absent for as many rows where there is none."""
-    # A column without values says nothing of its type, unless all are so.
+def _concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyColumn:
+    """Concatenates columns. A missing one contributes as many absent values as it has rows."""
+    # A column without values says nothing about its type, so it counts only if all are empty.
     some = [part if part is not None and part.present.any() else None for part in parts]
     parts = some if any(part is not None for part in some) else parts
     shapes = {(type(part), type(getattr(part, "items", None))) for part in parts if part is not None}
     if len(shapes) == 1 and shapes.pop()[0] is ListColumn:
-        return _concatenated_lists(parts, rows)
+        return _concatenate_lists(parts, rows)
     arrays = [pa.nulls(n) if p is None else _scalars(p) for p, n in zip(parts, rows, strict=True)]
     kinds = {a.type for a in arrays} - {pa.null()}
     numbers = pa.float64() if kinds == {pa.int64(), pa.float64()} else pa.string()
@@ -214,7 +215,7 @@ def _concatenated(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> Any
 
 
 def _scalars(column: AnyColumn) -> pa.Array:
-    """The column in Arrow; lists as JSON text, where another log has the field as something else."""
+    """Converts a column to Arrow. Lists become JSON, because another log has this field with another type."""
     if isinstance(column, Column):
         return column.to_arrow()
     return pa.array(
@@ -223,7 +224,7 @@ def _scalars(column: AnyColumn) -> pa.Array:
     )
 
 
-def _concatenated_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> ListColumn:
+def _concatenate_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> ListColumn:
     lengths = [
         np.diff(p.offsets) if isinstance(p, ListColumn) else np.zeros(n, int) for p, n in zip(parts, rows, strict=True)
     ]
@@ -234,44 +235,44 @@ def _concatenated_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) 
     sizes = [int(part.offsets[-1]) for part in some]
     items: Any
     if isinstance(some[0].items, Column):
-        items = _concatenated([part.items for part in some if isinstance(part.items, Column)], sizes)
+        items = _concatenate([part.items for part in some if isinstance(part.items, Column)], sizes)
     else:
         members = [part.items for part in some if not isinstance(part.items, Column)]
         names = dict.fromkeys(name for member in members for name in member)
-        items = {name: _concatenated([member.get(name) for member in members], sizes) for name in names}
+        items = {name: _concatenate([member.get(name) for member in members], sizes) for name in names}
     offsets = np.concatenate([[0], np.cumsum(np.concatenate(lengths), dtype=np.int64)])
     return ListColumn(offsets, items, None if present.all() else present)
 
 
-def _run(traces: Sequence[Trace], here: set[str]) -> Run:
-    """What all logs declare together."""
+def _merge_runs(traces: Sequence[Trace], here: set[str]) -> Run:
+    """Merges the declarations of all logs."""
     merged: dict[str, Any] = {}
     for entry in fields(Run):
         values = [(getattr(trace.run, entry.name), trace) for trace in traces]
         if entry.name == "coverage":
-            merged[entry.name] = _coverage(traces, here)
+            merged[entry.name] = _merge_coverage(traces, here)
         elif entry.name in ("byzantine", "claims", "undecidable", "unsure", "unread", "broken_assumptions"):
             lists = [value for value, _ in values if value is not None]
             merged[entry.name] = tuple(dict.fromkeys(v for value in lists for v in value)) if lists else None
         elif isinstance(values[0][0], Mapping):
-            merged[entry.name] = _agreed_entries(entry.name, values)
+            merged[entry.name] = _common_entries(entry.name, values)
         else:
-            merged[entry.name] = _agreed(entry.name, [(v, trace) for v, trace in values if v is not None])
+            merged[entry.name] = _common_value(entry.name, [(v, trace) for v, trace in values if v is not None])
     if _history_is_unclaimed(traces, merged["claims"]):
         merged["claims"] += ("consistency.linearizable",)
     return Run(**merged)
 
 
 def _history_is_unclaimed(traces: Sequence[Trace], claims: tuple[str, ...] | None) -> bool:
-    """Whether what the servers' logs claim would switch off the default check of their clients' history."""
+    """Whether the claims in the servers' logs would turn off the default check of their clients' history."""
     histories = [trace for trace in traces if "f" in trace]
     if not claims or any(claim.startswith(("consistency", "session")) for claim in claims):
         return False
     return bool(histories) and all(trace.run.claims is None for trace in histories)
 
 
-def _coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:
-    """Of a process that has events: what the logs with its events declare. Of others: what any declares."""
+def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:
+    """Merges coverage. A process that has events is described only by the logs that contain them."""
     coverage: dict[str, Mapping[str, bool]] = {}
     inferred = [any(p.startswith((ABSENT, LATE)) for p in trace.inferred) for trace in traces]
     for trace, guessed in zip(traces, inferred, strict=True):
@@ -279,7 +280,8 @@ def _coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str,
         for name, ends in trace.run.coverage.items():
             if name in own or name not in here:
                 if guessed and own.get(name, 0) > 0:
-                    ends = {**ends, "start": True}  # another log may have the first events; asked again of the whole
+                    # another log may have the first events; `as_log` checks the result again
+                    ends = {**ends, "start": True}
                     if ends.get("end", True):
                         continue
                 before = coverage.get(name, {})
@@ -287,18 +289,18 @@ def _coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str,
     return coverage
 
 
-def _agreed_entries(what: str, values: Sequence[tuple[Mapping[str, Any], Trace]]) -> dict[str, Any]:
+def _common_entries(what: str, values: Sequence[tuple[Mapping[str, Any], Trace]]) -> dict[str, Any]:
     keys = dict.fromkeys(key for value, _ in values for key in value)
-    return {key: _agreed(f"{what}.{key}", [(v[key], t) for v, t in values if key in v]) for key in keys}
+    return {key: _common_value(f"{what}.{key}", [(v[key], t) for v, t in values if key in v]) for key in keys}
 
 
-def _agreed(what: str, values: Sequence[tuple[Any, Trace]]) -> Any:
+def _common_value(what: str, values: Sequence[tuple[Any, Trace]]) -> Any:
     for (one, first), (other, second) in combinations(values, 2):
         if one != other:
             raise TracekitError(
                 "TK209",
                 f"the logs declare different runs: {what} differs",
-                at=_places((first, second)),
+                at=_paths((first, second)),
                 found=f"{str(one)[:60]} and {str(other)[:60]}",
                 want="logs of one run",
             )

@@ -1,4 +1,4 @@
-"""Files that appear under their name only when they are whole: a full disk costs no earlier file."""
+"""Writes files atomically, so that a full disk never destroys an earlier file."""
 
 from __future__ import annotations
 
@@ -13,23 +13,23 @@ from tracekit.errors import TracekitError
 
 
 def write_whole(path: str | os.PathLike[str], write: Callable[[BinaryIO], object], what: str = "the trace") -> None:
-    """Writes a file beside its place and then moves it there; a pipe or a device is written to as it stands.
+    """Writes a temporary file next to `path` and then renames it. A pipe or a device is written directly.
 
     Parameters
     ----------
-    write: writes to the open file that it is given.
-    what: what is written, for the error.
+    write: writes the contents to an open file.
+    what: names the contents in an error.
 
     Raises
     ------
-    TracekitError: TK109 where the file cannot be written; what stood there before is untouched.
+    TracekitError: TK109 if the file cannot be written. An existing file is left untouched.
     """
     try:
         if Path(path).exists() and not Path(path).is_file():
             with Path(path).open("wb") as file:
                 write(file)
         else:
-            _replace(Path(os.path.realpath(path)), write)  # a link keeps pointing to it
+            _replace(Path(os.path.realpath(path)), write)  # replace a symbolic link's target, not the link
     except OSError as error:
         raise unwritable(what, path, error) from None
 
@@ -47,13 +47,13 @@ def _replace(target: Path, write: Callable[[BinaryIO], object]) -> None:
 
 
 def unwritable(what: str, path: str | os.PathLike[str], error: OSError) -> TracekitError:
-    """TK109."""
+    """Returns error TK109."""
     found = error.strerror or str(error).partition("\n")[0]
     return TracekitError("TK109", f"{what} cannot be written", at=str(path), found=found)
 
 
 def same_file(path: str | os.PathLike[str], other: str | os.PathLike[str]) -> bool:
-    """Whether two paths are one file: by another name, a symbolic or a hard link."""
+    """Whether two paths refer to the same file, including through symbolic or hard links."""
     try:
         return Path(path).samefile(other)
     except OSError:

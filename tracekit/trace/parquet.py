@@ -1,4 +1,4 @@
-"""The native file: Parquet with the schema's columns, and what the run declared as metadata."""
+"""The native file format: Parquet with the schema's columns, and the run's declarations as metadata."""
 
 from __future__ import annotations
 
@@ -26,26 +26,26 @@ from tracekit.trace.vectors import NamedClocks
 
 MAGIC = b"PAR1"
 BATCH = 1 << 16
-"""Rows at a time: few enough that Arrow fills the same memory again, of which first touch is the slowest thing."""
-AN_EVENT = 64
-"""Bytes that an event takes beside its columns until it is judged."""
+"""Rows read at once. Small batches let Arrow reuse its memory, and touching new pages is the slowest part."""
+BYTES_PER_EVENT = 64
+"""The memory that analysing an event takes in addition to its columns."""
 Progress = Callable[[int, int], None]
 
 
 def read_parquet(
     path: str | os.PathLike[str], columns: Collection[str] | None = None, progress: Progress | None = None
 ) -> Trace:
-    """Reads a native trace, batch by batch, into arrays allocated once.
+    """Reads a native trace, batch by batch, into arrays that are allocated once.
 
     Parameters
     ----------
-    columns: names to read beside the required ones; None: all. Names that the file has not are passed over.
-    progress: called with rows done and rows in all.
+    columns: the columns to read in addition to the required ones, or None for all. Missing ones are ignored.
+    progress: called with the number of rows read and the total.
 
     Raises
     ------
-    TracekitError: TK101 no such file, TK102 not Parquet, TK103 required column missing, TK104 wrong type,
-        TK105 cut off before its end, TK106 / TK107 metadata, TK108 written by a newer version.
+    TracekitError: TK101 no such file, TK102 not Parquet, TK103 required column missing, TK104 wrong type, TK105
+        truncated or damaged, TK106 or TK107 bad metadata, TK108 written by a newer version.
     """
     try:
         return _read(_open(Path(path)), str(Path(path)), columns, progress)
@@ -54,7 +54,7 @@ def read_parquet(
 
 
 def from_table(table: pa.Table) -> Trace:
-    """The trace in an Arrow table, read by the same rules as a file of it. O(n). Raises as `read_parquet`."""
+    """Reads an Arrow table by the same rules as a file. O(n). Raises TracekitError like `read_parquet`."""
     metadata = {b"tracekit.version": str(VERSION), b"tracekit.complete": "true", **(table.schema.metadata or {})}
     file = pa.BufferOutputStream()
     pq.write_table(table.replace_schema_metadata(metadata), file, compression="none")
@@ -73,13 +73,13 @@ def _read(file: pq.ParquetFile, place: str, columns: Collection[str] | None, pro
         processes = _processes(metadata, place)
         run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
         data, processes, twice_named = _read_columns(file, wanted, processes, place, progress)
-    unsigned = _unsigned(schema, data)
+    unsigned = _handle_unsigned(schema, data)
     return assemble(
         data,
         at=place,
         processes=processes,
         run=run,
-        set_aside=_set_aside(metadata) + SetAsides.of(twice_named),
+        set_aside=_read_skipped(metadata) + SetAsides.of(twice_named),
         path=place,
         complete=metadata.get("tracekit.complete") == "true",
         inferred=inferred,
@@ -120,7 +120,7 @@ def _open(path: Path) -> pq.ParquetFile:
             help="its writer was stopped before it closed the file; a Parquet file without its end cannot be read",
         )
     try:
-        # Text is read as dictionary codes wherever the file has it so.
+        # Keep strings dictionary-encoded if the file stores them that way.
         names = pq.read_schema(path)
         text = [field.name for field in names if is_text(field.type)]
         return pq.ParquetFile(path, read_dictionary=text, page_checksum_verification=True)
@@ -169,8 +169,8 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
     return processes
 
 
-def _set_aside(metadata: dict[str, str]) -> SetAsides:
-    """What an importer set aside before the file was written. A damaged entry is itself one."""
+def _read_skipped(metadata: dict[str, str]) -> SetAsides:
+    """Returns what was skipped before the file was written. A damaged entry itself counts as skipped."""
     text = metadata.get("tracekit.set_aside")
     if not text:
         return SetAsides()
@@ -187,7 +187,7 @@ def _set_aside(metadata: dict[str, str]) -> SetAsides:
 def _read_columns(
     file: pq.ParquetFile, names: list[str], processes: list[str], place: str, progress: Progress | None
 ) -> tuple[dict[str, AnyColumn], list[str], list[SetAside]]:
-    """The columns, the components of clocks, and clocks that cannot be read."""
+    """Returns the columns, the components of the clocks, and the clocks that could not be read."""
     rows = file.metadata.num_rows
     schema = file.schema_arrow
     clock = schema.field("vclock").type if "vclock" in names else None
@@ -195,16 +195,16 @@ def _read_columns(
     if clock is not None and clocks_by_name:
         _check_clocks_by_name(clock, place)
         processes = processes or _processes_of(file)
-    wrong: list[SetAside] = []
+    skipped: list[SetAside] = []
     members = {name: _members(file, name) for name in names if is_list(schema.field(name).type)}
-    if rows * (AN_EVENT + 8 * len(names)) + 4 * sum(filter(None, members.values())) > installed():
+    if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(filter(None, members.values())) > installed():
         raise too_large(place, f"{rows:,} events")
     readers: dict[str, ColumnReader | NamedClocks] = {}
     done = 0
     try:
         for name in names:
             if name == "vclock" and clocks_by_name:
-                readers[name] = NamedClocks(processes, wrong, place)
+                readers[name] = NamedClocks(processes, skipped, place)
             else:
                 kind = _read_as(schema.field(name).type)
                 readers[name] = ColumnReader(kind, rows, members.get(name), narrow=name == "vclock")
@@ -218,7 +218,7 @@ def _read_columns(
             done += batch.num_rows
             if progress:
                 progress(done, rows)
-        return {name: reader.finish() for name, reader in readers.items()}, processes, wrong
+        return {name: reader.finish() for name, reader in readers.items()}, processes, skipped
     except (pa.ArrowException, OSError) as error:
         raise TracekitError("TK105", "the Parquet file is damaged", at=place, found=_first_line(error)) from None
 
@@ -232,12 +232,12 @@ def _castable(kind: pa.DataType) -> bool:
 
 
 def _as_json(array: pa.Array) -> pa.Array:
-    """Types that no check reads (nested, binary) are kept as text, to be shown."""
+    """Converts types that no check reads (nested, binary) to strings, so that they can still be shown."""
     return pa.array([None if v is None else json.dumps(v, default=repr) for v in array.to_pylist()], pa.string())
 
 
 def _members(file: pq.ParquetFile, name: str) -> int | None:
-    """Upper bound of the members of a list column: the values of its leaf in all row groups."""
+    """Returns an upper bound on a list column's members: the number of leaf values in all row groups."""
     meta = file.metadata
     if not meta.num_row_groups:
         return 0
@@ -250,7 +250,7 @@ def _members(file: pq.ParquetFile, name: str) -> int | None:
 
 
 def _processes_of(file: pq.ParquetFile) -> list[str]:
-    """Processes in order of appearance: the components of clocks that name them."""
+    """Returns the processes in order of appearance, to serve as the components of named clocks."""
     seen: dict[str, None] = {}
     for batch in file.iter_batches(batch_size=BATCH, columns=["process"]):
         seen.update(dict.fromkeys(p for p in batch.column(0).unique().to_pylist() if p))
@@ -265,29 +265,32 @@ def _check_clocks_by_name(kind: pa.DataType, place: str) -> None:
         )
 
 
-def _unsigned(schema: pa.Schema, data: dict[str, AnyColumn]) -> list[str]:
-    """Columns of unsigned numbers of which some are 2^63 or above, and so negative in `data`. Those that need not be
-    numbers (message ids, fields that no schema has, members of lists) become texts there: no digit of an id is lost."""
-    found = []
+def _handle_unsigned(schema: pa.Schema, data: dict[str, AnyColumn]) -> list[str]:
+    """Handles unsigned values of 2^63 and above, which have become negative in `data`.
+
+    Returns the columns that have such values and must be integers. The others (message ids, unknown fields, members of
+    lists) are converted to strings in place, so that no digit of an id is lost.
+    """
+    overflowing = []
     for name, column in data.items():
         kind = schema.field(name).type
         if isinstance(column, ListColumn):
             if name != "vclock" and is_list(kind):
                 data[name] = replace(column, items=_exact_members(kind.value_type, column.items))
-        elif _wrapped(kind, column) and name in FIELD and FIELD[name].type is Type.INT:
-            found.append(name)
+        elif _overflowed(kind, column) and name in FIELD and FIELD[name].type is Type.INT:
+            overflowing.append(name)
         else:
             data[name] = _exact(kind, column)
-    return found
+    return overflowing
 
 
-def _wrapped(kind: pa.DataType, column: Column) -> bool:
+def _overflowed(kind: pa.DataType, column: Column) -> bool:
     return bool(kind == pa.uint64() and (column.present & (column.values < 0)).any())
 
 
 def _exact(kind: pa.DataType, column: Column) -> Column:
-    """The column, as texts where it has numbers of 2^63 or above."""
-    if not _wrapped(kind, column):
+    """Converts a column to strings if it has numbers of 2^63 or above."""
+    if not _overflowed(kind, column):
         return column
     numbers = pa.array(column.values.view("uint64"), mask=~column.present)
     texts = from_arrow(numbers.cast(pa.string()))
@@ -302,18 +305,18 @@ def _exact_members(kind: pa.DataType, items: Column | Mapping[str, Column]) -> C
 
 
 def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
-    """Writes a native trace; the file appears under its name only when it is whole. Same trace, same bytes.
+    """Writes a native trace atomically. The same trace always gives the same bytes.
 
     Raises
     ------
-    TracekitError: TK109 where the file cannot be written.
+    TracekitError: TK109 if the file cannot be written.
     """
     how = {"compression": "zstd", "row_group_size": 1 << 20, "write_page_checksum": True}
     write_whole(path, partial(pq.write_table, to_table(trace), **how))
 
 
 def to_table(trace: Trace) -> pa.Table:
-    """The trace as an Arrow table with its metadata, as it stands in a native file."""
+    """Returns the trace as the Arrow table, with metadata, that a native file holds."""
     arrays: dict[str, Any] = {
         "process": pa.DictionaryArray.from_arrays(pa.array(trace.process), pa.array(trace.processes, pa.string())),
         "seq": pa.array(trace.seq),

@@ -1,4 +1,4 @@
-"""Recorder: instrument a program. Each event is in the file before the call returns; clocks are kept for the caller."""
+"""Instruments a program. The recorder keeps the clocks, and writes each event before its call returns."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from typing import Any
 import orjson
 
 from tracekit.trace.context import HEADER, Context, header_of, parse_context
-from tracekit.trace.recovery import Past, lock, past_of, unlock
+from tracekit.trace.recovery import ClockState, lock, recover_state, unlock
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
@@ -28,14 +28,15 @@ Fields = Mapping[str, Any] | None
 RESERVED = frozenset(
     ("process", "seq", "kind", "name", "time_ns", "lamport", "vclock", "message", "peer", "op", "f", "key", "value")
 )
-"""Columns that the recorder fills in itself; `fields` may hold any other."""
+"""The columns that the recorder fills in itself. `fields` may contain any others."""
 
 
 class Recorder:
     """Records the events of one process as JSON Lines, each with one write(2) before the call returns.
 
-    Killing the process loses nothing that another one could have seen. Opened again, the recorder goes on where its
-    file ends, with a restart event. The files of all processes become one trace with ``tracekit convert``.
+    Killing the process loses nothing that another process could have seen. When a recorder reopens its file, it
+    continues
+    with a restart event. ``tracekit convert`` joins the files of all processes into one trace.
 
     >>> with Recorder("/tmp/n1.jsonl", "n1") as n1, Recorder("/tmp/n2.jsonl", "n2") as n2:
     ...     headers = n1.inject({}, "request", to="n2")
@@ -46,24 +47,27 @@ class Recorder:
 
     Parameters
     ----------
-    path: the file; one recorder at a time may write it.
-    process: the name of the process, unique in the run and the same after a restart.
-    run: declared facts about the run, written at the head of a new file.
+    path: the file. Only one recorder can write it at a time.
+    process: the name of the process. It must be unique in the run, and the same after a restart.
+    run: what the run declares. It is written at the start of a new file.
     time_ns: the process's physical clock.
-    restarts: whether finding its file means a restart, which it then records; if not, the caller records what happened,
-        with `restart` or, for a process that it has seen die, with `crash`.
+    restarts: whether to record a restart if the file exists. If false, the caller records what happened, with
+        `restart`, or with `crash` for a process that it saw die.
 
-    Calls may come from any thread and from coroutines; none of them waits for anything but the file. A forked child
-    writes a file of its own, ``n1.PID.jsonl``, as the process ``n1.PID`` with new clocks; so does a recorder that was
-    handed to a child by pickling. A recorder of the pseudo-process `nemesis` records faults, without clocks.
+    Any thread or coroutine may call a recorder, and calls wait only for the file. A forked child, or one that receives
+    the recorder by pickling, writes its own file ``n1.PID.jsonl`` as the process ``n1.PID``, with new clocks. A
+    recorder
+    for the pseudo-process `nemesis` records faults, without clocks.
 
-    Methods that record raise TypeError for a field that JSON cannot hold, ValueError for a field that the recorder
-    fills in itself or when the recorder is closed, OSError where the file cannot be written; nothing is recorded then.
-    Cost: about 4 microseconds an event. Memory O(processes + open operations).
+    A method that raises records nothing. It raises TypeError for a field that JSON cannot hold, ValueError for a
+    reserved
+    field or a closed recorder, and OSError if the file cannot be written.
+
+    An event takes about 4 microseconds. Memory is O(processes + open operations).
 
     Raises
     ------
-    TracekitError: TK110 where the file is not this process's log, TK111 where another recorder is writing it.
+    TracekitError: TK110 if the file is not this process's log, TK111 if another recorder is writing it.
     """
 
     def __init__(
@@ -87,13 +91,13 @@ class Recorder:
         _LIVE.add(self)
 
     def _reset(self) -> None:
-        # Reentrant, so that a signal handler that records gets an error below, and not a deadlock here.
+        # The lock is reentrant, so a signal handler that records gets an error instead of a deadlock.
         self._lock = threading.RLock()
         self._busy = False
         self._closed = False
-        self._settled = False
+        self._in_sync = False
         self._file = -1
-        self._past = Past()
+        self._state = ClockState()
         self._operations: dict[int, dict[str, Any]] = {}
 
     def __enter__(self) -> Recorder:
@@ -106,36 +110,36 @@ class Recorder:
 
     @property
     def events(self) -> int:
-        """How many events the process has had, in all its lives: the place of the next one."""
-        return self._past.seq
+        """The number of events in all incarnations of the process, which is the next sequence number."""
+        return self._state.seq
 
     def event(self, name: str | None = None, fields: Fields = None) -> str:
-        """Records what is neither a send nor a receive; returns the event's public name, ``n1:40``."""
+        """Records an internal event, and returns its name, such as ``n1:40``."""
         seq, _ = self._record(Kind.FAULT if self.process == NEMESIS else Kind.INTERNAL, name, {}, fields)
         return f"{self.process}:{seq}"
 
     def crash(self, name: str | None = None, fields: Fields = None) -> None:
-        """Records that the process stopped; for simulated processes, and for what watches real ones."""
+        """Records that the process stopped. Use it for simulated processes, or from a supervisor of real ones."""
         self._record(Kind.CRASH, name, {}, fields)
 
     def restart(self, name: str | None = None, fields: Fields = None) -> None:
-        """Records that the process came back. A recorder that finds its file does so by itself."""
+        """Records that the process came back. A recorder does this by itself when it reopens its file."""
         self._record(Kind.RESTART, name, {}, fields)
 
     def send(self, name: str | None = None, *, to: str | None = None, fields: Fields = None) -> str:
-        """Records a send; returns the context that the message must carry to `receive`: printable ASCII.
+        """Records a send, and returns the context that the message must carry to `receive`, as printable ASCII.
 
-        Call it before the message leaves. One send may have many receivers; then `to` stays None.
+        Call it before the message leaves. For a send with several receivers, leave `to` as None.
         """
         _, context = self._record(Kind.SEND, name, {"peer": to}, fields)
         assert context is not None, "a send has a context"
         return context.text()
 
     def receive(self, context: str | bytes | None, name: str | None = None, *, fields: Fields = None) -> str | None:
-        """Records that a message arrived, and learns what its sender knew. Returns the sender's name.
+        """Records that a message arrived, merges the sender's clocks, and returns the sender's name.
 
-        Never raises for what the message carries: where that is no context, the receive is recorded without its send,
-        `recorder.context` says why, and None is returned.
+        A bad context never raises. The receive is then recorded without its send, `recorder.context` says why, and the
+        result is None.
         """
         _, learned = self._record(Kind.RECEIVE, name, {}, fields, parse_context(context))
         return None if learned is None else learned.process
@@ -143,21 +147,21 @@ class Recorder:
     def inject(
         self, headers: dict[str, str], name: str | None = None, *, to: str | None = None, fields: Fields = None
     ) -> dict[str, str]:
-        """Records a send, and puts its context into the message's headers under ``tracekit``; returns the headers."""
+        """Records a send, adds its context to the headers under ``tracekit``, and returns the headers."""
         headers[HEADER] = self.send(name, to=to, fields=fields)
         return headers
 
     def extract(self, headers: Any, name: str | None = None, *, fields: Fields = None) -> str | None:
-        """Records a receive with the context in the message's headers: `receive`, which see.
+        """Does what `receive` does, taking the context from a message's headers.
 
-        headers: a mapping or pairs, of text or bytes; upper and lower case are the same, as in HTTP.
+        headers: a mapping or pairs, of strings or bytes. Names are case-insensitive, as in HTTP.
         """
         return self.receive(header_of(headers), name, fields=fields)
 
     def invoke(self, f: str, key: str | int | None = None, value: Any = None, *, fields: Fields = None) -> int:
-        """Records that a client's operation begins; returns its number for `ok`, `fail` or `info`.
+        """Records the start of a client's operation, and returns its number for `ok`, `fail` or `info`.
 
-        f, key, value: as in the schema: ``invoke("write", "x", 3)``; `value` is anything that JSON can hold.
+        The arguments are those of the schema, as in ``invoke("write", "x", 3)``. `value` may be any JSON value.
         """
         named = {"f": f, "key": key}
         op, _ = self._record(Kind.INVOKE, None, {**named, "value": value}, fields)
@@ -165,19 +169,19 @@ class Recorder:
         return op
 
     def ok(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
-        """Records that the operation took place; `value` is what it returned, None for nothing."""
+        """Records that the operation took effect. `value` is its result, or None if it has none."""
         self._complete(Kind.OK, op, value, fields)
 
     def fail(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
-        """Records that the operation certainly did not take place."""
+        """Records that the operation certainly did not take effect."""
         self._complete(Kind.FAIL, op, value, fields)
 
     def info(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
-        """Records that nobody knows whether the operation took place: a timeout, a lost connection."""
+        """Records that the operation's outcome is unknown, as after a timeout or a lost connection."""
         self._complete(Kind.INFO, op, value, fields)
 
     def close(self, complete: bool = True) -> None:
-        """Closes the file; `complete` marks that nothing is missing at its end."""
+        """Closes the file. With `complete`, marks that nothing is missing at its end."""
         with self._lock:
             closed, self._closed = self._closed, True
             if closed or self._file < 0:
@@ -185,7 +189,7 @@ class Recorder:
             try:
                 if complete:
                     self._write(b'{"tracekit.complete":true}\n')
-            finally:  # a full disk keeps neither the file nor its lock
+            finally:  # release the file and its lock even if the disk is full
                 unlock(self._file)
                 os.close(self._file)
                 self._file = -1
@@ -199,7 +203,7 @@ class Recorder:
     def _record(
         self, kind: Kind, name: str | None, own: dict[str, Any], fields: Fields, carried: Context | str | None = None
     ) -> tuple[int, Context | None]:
-        """One event: its line, one write, and only then the new state. Its seq, and its message's context."""
+        """Writes one event, and only then updates the state. Returns its seq and its message's context."""
         if fields and (filled := RESERVED & fields.keys()):
             raise ValueError(f"the recorder itself fills in {', '.join(sorted(filled))}")
         with self._lock:
@@ -209,21 +213,21 @@ class Recorder:
                 self._busy = True
                 if self._closed:
                     raise ValueError("the recorder is closed")
-                if not self._settled:
+                if not self._in_sync:
                     self._open()
                 line, after, context = self._next(kind, name, own, fields, carried)
-                self._settled = False
+                self._in_sync = False
                 self._write(line)
-                seq, self._past, self._settled = self._past.seq, after, True
+                seq, self._state, self._in_sync = self._state.seq, after, True
                 return seq, context
             finally:
                 self._busy = False
 
     def _next(
         self, kind: Kind, name: str | None, own: dict[str, Any], fields: Fields, carried: Context | str | None = None
-    ) -> tuple[bytes, Past, Context | None]:
-        """The next event's line, the state after it, and the context of the message that it sends or receives."""
-        seq = self._past.seq
+    ) -> tuple[bytes, ClockState, Context | None]:
+        """Returns the next event's line, the state after it, and the context of the message it sends or receives."""
+        seq = self._state.seq
         if isinstance(carried, Context) and carried.vclock.get(self.process, 0) > seq:
             carried = f"it knows more events of {self.process} than there are"
         context = carried if isinstance(carried, Context) else None
@@ -233,9 +237,9 @@ class Recorder:
         if name is not None:
             row["name"] = name
         row["time_ns"] = self._time_ns()
-        after = Past(seq + 1)
+        after = ClockState(seq + 1)
         if self.process != NEMESIS:
-            after = self._past.next(self.process, context)
+            after = self._state.next(self.process, context)
             row["lamport"], row["vclock"] = after.lamport, after.vclock
         elif kind is not Kind.FAULT:
             raise ValueError("the pseudo-process nemesis records faults only")
@@ -248,26 +252,26 @@ class Recorder:
         return _json(row | dict(fields or {})) + b"\n", after, context
 
     def _open(self) -> None:
-        """Opens the file and takes up where it ends; the open file again after a write that did not end well."""
+        """Opens the file and recovers the state from its end. After a failed write, recovers from the open file."""
         again = self._file >= 0
         if not again:
             self._file = os.open(self.path, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o666)
         try:
             if not again:
                 lock(self._file, self.path)
-            past, torn = past_of(self._file, self.path, self.process)
-            if past is None:
+            state, torn = recover_state(self._file, self.path, self.process)
+            if state is None:
                 about = {"tracekit.version": VERSION, "tracekit.run": json.loads(self._run.to_json())}
                 self._write(_json(about) + b"\n")
             start = b"" if torn is None else b"\n"
-            self._past = past or Past()
-            if past is not None and not again and self._restarts and self.process != NEMESIS:
+            self._state = state or ClockState()
+            if state is not None and not again and self._restarts and self.process != NEMESIS:
                 line, after, _ = self._next(Kind.RESTART, None, {"recorder.torn": torn or None}, None)
                 self._write(start + line)
-                self._past = after
+                self._state = after
             elif start:
                 self._write(start)
-            self._settled = True
+            self._in_sync = True
         except BaseException:
             if not again:
                 os.close(self._file)
@@ -277,7 +281,7 @@ class Recorder:
     def _write(self, data: bytes) -> None:
         written = os.write(self._file, data)
         if written != len(data):
-            with suppress(OSError):  # half a line is taken back; where that fails, readers know it for torn
+            with suppress(OSError):  # remove the partial line; if that fails, readers see it as torn
                 os.ftruncate(self._file, os.fstat(self._file).st_size - written)
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(self.path))
 
@@ -285,7 +289,7 @@ class Recorder:
         return _child, (self.path, self.process, self._run, self._time_ns)
 
     def _become_child(self) -> None:
-        """In a forked child: lets go of the parent's file; the child's own is opened when it first records."""
+        """Closes the parent's file in a forked child. The child opens its own when it first records."""
         closed, file = self._closed, self._file
         self.path, self.process = _of_child(self.path, self.process)
         self._reset()
@@ -308,12 +312,12 @@ def _json(row: dict[str, Any]) -> bytes:
         line = orjson.dumps(row)
         return line if b"null" not in line else orjson.dumps(_finite(row))
     except TypeError:
-        # Numbers beyond 64 bits, and text that is no Unicode: a reader sets those aside, the event is kept.
+        # For integers beyond 64 bits and invalid Unicode. A reader skips such a field, but keeps the event.
         return json.dumps(_finite(row), ensure_ascii=False).encode("utf-8", "replace")
 
 
 def _finite(value: Any) -> Any:
-    """NaN and infinity as text, which JSON has no numbers for, and orjson would write as null."""
+    """Replaces NaN and infinities by strings. JSON has no numbers for them, and orjson would write null."""
     if isinstance(value, float):
         return value if isfinite(value) else json.dumps(value)
     if dataclasses.is_dataclass(value):
@@ -326,10 +330,10 @@ def _finite(value: Any) -> Any:
 _LIVE: weakref.WeakSet[Recorder] = weakref.WeakSet()
 
 
-def _forked() -> None:
+def _after_fork() -> None:
     for recorder in list(_LIVE):
         recorder._become_child()
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_forked)
+    os.register_at_fork(after_in_child=_after_fork)

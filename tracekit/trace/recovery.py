@@ -1,4 +1,4 @@
-"""Where a recorder's file ends: what a recorder needs in order to go on with it."""
+"""Recovers a recorder's state from the end of its file, so that it can continue after a restart."""
 
 from __future__ import annotations
 
@@ -15,31 +15,31 @@ from tracekit.errors import TracekitError
 from tracekit.trace.context import Context
 from tracekit.trace.schema import NEMESIS
 
-if sys.platform != "win32":  # there, nothing keeps two recorders from one file
+if sys.platform != "win32":  # on Windows, nothing keeps two recorders from sharing a file
     import fcntl
 
 METADATA = b'{"tracekit.version":'
-"""How every recorder's file begins."""
+"""Every recorder's file starts with this."""
 
 STEP = 1 << 16
 
 
 @dataclass(frozen=True, slots=True)
-class Past:
+class ClockState:
     """The state of a process's clocks after its events so far.
 
     Attributes
     ----------
-    seq: how many events there are; the next one's place.
-    lamport, vclock: timestamps of the last one.
+    seq: the number of events, which is also the next one's sequence number.
+    lamport, vclock: the timestamps of the last event.
     """
 
     seq: int = 0
     lamport: int = 0
     vclock: Mapping[str, int] = field(default_factory=dict)
 
-    def next(self, process: str, learned: Context | None) -> Past:
-        """After one more event of the process, which learned what a message carried."""
+    def next(self, process: str, learned: Context | None) -> ClockState:
+        """Returns the state after one more event. `learned` is the context of the message that it receives, if any."""
         vclock = dict(self.vclock)
         lamport = self.lamport
         if learned is not None:
@@ -48,15 +48,15 @@ class Past:
                 if value > vclock.get(name, 0):
                     vclock[name] = value
         vclock[process] = self.seq + 1
-        return Past(self.seq + 1, lamport + 1, vclock)
+        return ClockState(self.seq + 1, lamport + 1, vclock)
 
 
 def lock(file: int, path: Path) -> None:
-    """Keeps others from recording to the file; the lock ends with the process, however it ends.
+    """Keeps other recorders from using the file. The lock ends with the process, even if that crashes.
 
     Raises
     ------
-    TracekitError: TK111 where another recorder has it.
+    TracekitError: TK111 if another recorder holds the lock.
     """
     if sys.platform == "win32":
         return
@@ -72,28 +72,28 @@ def lock(file: int, path: Path) -> None:
 
 
 def unlock(file: int) -> None:
-    """Lets others record to the file, though a child that was forked just now may still hold it open."""
+    """Releases the lock explicitly, because a child that was just forked may still have the file open."""
     if sys.platform != "win32":
         fcntl.flock(file, fcntl.LOCK_UN)
 
 
-def past_of(file: int, path: Path, process: str) -> tuple[Past | None, bool | None]:
-    """The state in which the file leaves the process; None where nothing was ever recorded.
+def recover_state(file: int, path: Path, process: str) -> tuple[ClockState | None, bool | None]:
+    """Returns the state in which the file leaves the process, and whether its last line is torn.
 
-    Second: None where the file ends with a line's end; else whether its last line is torn, and no event. Reads from
-    the end backwards: O(1) in the length of the file.
+    The state is None if nothing was ever recorded. The flag is None if the file ends with a line feed, and false if its
+    unterminated last line is a whole event. The file is read backwards, so its length does not matter.
 
     Raises
     ------
-    TracekitError: TK110 where the file is not a recorder's log of this process.
+    TracekitError: TK110 if the file is not a recorder's log of this process.
     """
     size = os.fstat(file).st_size
     head = os.pread(file, STEP, 0)
     if not head.startswith(METADATA[: len(head)]):
         found = head.split(b"\n")[0][:80].decode("utf-8", "replace")
-        raise _not_ours(path, f"first line: {found}", "an empty file, or one that a recorder began")
+        raise _foreign_file(path, f"first line: {found}", "an empty file, or one that a recorder began")
     if b"\n" not in head and size < STEP:
-        os.ftruncate(file, 0)  # the first line itself is torn: nothing had been recorded
+        os.ftruncate(file, 0)  # the header itself is torn, so nothing was recorded
         return None, None
     span = STEP
     while True:
@@ -104,9 +104,9 @@ def past_of(file: int, path: Path, process: str) -> tuple[Past | None, bool | No
         torn = None if not last else end is None
         for row in (end, *map(_event, reversed(whole))):
             if row is not None:
-                return _checked(row, path, process), torn
+                return _state_after(row, path, process), torn
         if start == 0:
-            return Past(), torn
+            return ClockState(), torn
         span *= 16
 
 
@@ -126,17 +126,17 @@ def _event(line: bytes) -> dict[str, Any] | None:
     return row if isinstance(row, dict) and "kind" in row else None
 
 
-def _checked(row: dict[str, Any], path: Path, process: str) -> Past:
+def _state_after(row: dict[str, Any], path: Path, process: str) -> ClockState:
     if row.get("process") != process:
-        raise _not_ours(path, f"events of {row.get('process')}", f"events of {process}")
+        raise _foreign_file(path, f"events of {row.get('process')}", f"events of {process}")
     seq, lamport, vclock = (row.get(name, empty) for name, empty in (("seq", None), ("lamport", 0), ("vclock", {})))
     clocked = process == NEMESIS or ("lamport" in row and "vclock" in row)
     if type(seq) is not int or type(lamport) is not int or not isinstance(vclock, dict) or not clocked:
-        raise _not_ours(path, f"a last event without seq and clocks: {row}", "events that a recorder wrote")
-    return Past(seq + 1, lamport, vclock)
+        raise _foreign_file(path, f"a last event without seq and clocks: {row}", "events that a recorder wrote")
+    return ClockState(seq + 1, lamport, vclock)
 
 
-def _not_ours(path: Path, found: str, want: str) -> TracekitError:
+def _foreign_file(path: Path, found: str, want: str) -> TracekitError:
     return TracekitError(
         "TK110", "the file is not this process's log", at=str(path), found=found[:120], want=want,
         help="a recorder goes on with its own file only; give each process a file of its own",

@@ -1,4 +1,4 @@
-"""Events that stand in a log twice: whatever ships logs delivers some lines again."""
+"""Removes duplicate events, which appear when a log shipper delivers lines again."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ from tracekit.trace.trace import Trace
 
 
 def without_repetitions(trace: Trace) -> Trace:
-    """The trace with each event once: rows are the same event where all that they record is, their place (`index`, else
-    `seq`) included. O(n) where places rise, else O(n log n)."""
+    """Returns the trace with each event once. O(n) if `index` increases, and O(n log n) otherwise.
+
+    Two rows are the same event if everything that they record is equal, including their `index`, or else their `seq`.
+    """
     index = trace.get("index")
     whole = index is not None and index.texts is None and bool(index.present.all())
     place = index.values if index is not None and whole else trace.seq
@@ -29,7 +31,7 @@ def without_repetitions(trace: Trace) -> Trace:
     counted = np.array_equal(trace.seq, file_order(trace.process, len(trace.processes)))
     return replace(
         kept,
-        seq=file_order(kept.process, len(kept.processes)) if counted else kept.seq,  # no gap where the row stood
+        seq=file_order(kept.process, len(kept.processes)) if counted else kept.seq,  # leave no gap
         inferred=(*kept.inferred, f"{count(len(again), 'line')} repeated word for word, counted once"),
     )
 

@@ -1,4 +1,4 @@
-"""The trace schema, version 1: the one definition of the columns, from which docs/reference/trace-format.md is made."""
+"""The trace schema, version 1. docs/reference/trace-format.md is generated from this definition of the columns."""
 
 from __future__ import annotations
 
@@ -6,17 +6,17 @@ from dataclasses import dataclass
 from enum import IntEnum, StrEnum
 
 VERSION = 1
-"""Written as ``tracekit.version``; a reader refuses files of a newer version."""
+"""Written as ``tracekit.version``. A reader refuses files with a newer version."""
 
 NEMESIS = "nemesis"
-"""The pseudo-process of fault events; it has no place in happens-before or in vector clocks."""
+"""The pseudo-process of fault events. It takes no part in happens-before or in vector clocks."""
 
 MAX_TIMESTAMP = 2**63 - 1
-"""Largest clock value that is kept; a larger one is set aside."""
+"""The largest clock value that is kept. Larger ones are skipped."""
 
 
 class Kind(IntEnum):
-    """What sort of event a row is; the numbers are the codes of ``Trace.kind``."""
+    """The kind of an event. The numbers are the codes in ``Trace.kind``."""
 
     INTERNAL = 0
     SEND = 1
@@ -31,7 +31,7 @@ class Kind(IntEnum):
 
     @property
     def label(self) -> str:
-        """The name that stands in a file: ``receive``."""
+        """The name used in files, such as ``receive``."""
         return self.name.lower()
 
 
@@ -39,7 +39,7 @@ KINDS: dict[str, Kind] = {kind.label: kind for kind in Kind}
 
 
 class Type(StrEnum):
-    """Type of a column as the schema words it."""
+    """The type of a column, as the schema writes it."""
 
     TEXT = "string"
     INT = "int64"
@@ -53,7 +53,7 @@ class Type(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """One column: its name, type, meaning and, where it has one, its unit."""
+    """A column's name, type, meaning and, if it has one, unit."""
 
     name: str
     type: Type

@@ -1,4 +1,4 @@
-"""The steps of transactions, from lists and from JSON texts, as the column `txn` has them."""
+"""Converts the micro-operations of transactions from lists and from JSON to the column `txn`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ STEP = pa.struct({"f": pa.string(), "key": pa.string(), "value": pa.string(), "v
 
 
 def micro_operation(step: Any) -> Any:
-    """``[f, key, value, version]`` as a `STEP`; the last two may be left out. Anything else stays as it is."""
+    """Converts ``[f, key, value, version]`` to a `STEP`. The last two are optional. Anything else is unchanged."""
     if not isinstance(step, list | tuple) or len(step) not in (2, 3, 4):
         return step
     f, key, value, version = (*step, None, None)[:4]
@@ -28,23 +28,23 @@ _json = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False).encode
 
 
 def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
-    """The steps that some rows of a column of texts have as JSON. Rows without a list have none. O(n)."""
+    """Parses the JSON in the wanted rows as lists of micro-operations. A row without a list is absent. O(n)."""
     codes = unique(column.values[wanted])
-    lists = pa.array([_parsed(column.text(code)) for code in codes.tolist()], pa.list_(STEP))
+    lists = pa.array([_parse(column.text(code)) for code in codes.tolist()], pa.list_(STEP))
     return from_arrow(lists.take(pa.array(np.searchsorted(codes, column.values), mask=~wanted)))
 
 
-def _parsed(text: str) -> list[dict[str, Any]] | None:
+def _parse(text: str) -> list[dict[str, Any]] | None:
     try:
         steps = json.loads(text)
-        _json(steps).encode()  # half a character has no place in a column
+        _json(steps).encode()  # a column cannot hold half of a surrogate pair
     except (ValueError, RecursionError):
         return None
     return [_step(step) for step in steps] if isinstance(steps, list) else None
 
 
 def _step(step: Any) -> dict[str, Any]:
-    """What is no step becomes one that nobody knows, so that a check counts and locates it."""
+    """Converts one micro-operation. A malformed one gets an unknown `f`, so that checks count and locate it."""
     if isinstance(step, dict):
         step = [step.get(name) for name in STEP.names] if step.keys() <= set(STEP.names) else None
     step = micro_operation(step)

@@ -1,4 +1,4 @@
-"""Trace: the immutable columns of one recorded execution."""
+"""The immutable columns of one recorded execution, and the record of what its reader skipped."""
 
 from __future__ import annotations
 
@@ -60,14 +60,14 @@ def skip_kind(reason: str) -> SkipKind:
 
 @immutable_value
 class SetAside:
-    """One row or field that could not be used, and why.
+    """One row or field that was skipped, and why.
 
     Attributes
     ----------
     place: ``file:line`` or ``row 17``.
-    reason: what was wrong; the same words for the same mistake, so that they can be counted.
-    text: what stood there, shortened.
-    field: the column; None where the whole row was set aside.
+    reason: what was wrong. The same mistake always has the same words, so that it can be counted.
+    text: the input, shortened.
+    field: the column, or None if the whole row was skipped.
     """
 
     place: str
@@ -78,7 +78,7 @@ class SetAside:
 
 @immutable_value
 class SetAsides:
-    """Everything that was set aside: all of it counted, the first few kept."""
+    """Everything that was skipped: the counts by reason, and the first few entries."""
 
     KEPT = 20
 
@@ -87,7 +87,7 @@ class SetAsides:
 
     @classmethod
     def of(cls, entries: Iterable[SetAside], counts: Mapping[str, int] | None = None) -> SetAsides:
-        """Counts the entries by reason, or takes counts made elsewhere where the entries are only the first ones."""
+        """Counts the entries by reason. Pass `counts` if the entries are only the first few."""
         kept: list[SetAside] = []
         counted: dict[str, int] = {}
         for entry in entries:
@@ -98,7 +98,7 @@ class SetAsides:
 
     @property
     def count(self) -> int:
-        """How many rows and fields were set aside."""
+        """The number of skipped rows and fields."""
         return sum(self.counts.values())
 
     def count_of(self, kind: SkipKind) -> int:
@@ -106,16 +106,16 @@ class SetAsides:
         return sum(number for reason, number in self.counts.items() if skip_kind(reason) is kind)
 
     def __str__(self) -> str:
-        """``3 rows set aside, 4 lines ignored``; empty where nothing was."""
+        """Returns a summary such as ``3 rows set aside, 4 lines ignored``, which is empty if nothing was skipped."""
         ignored = self.count_of(SkipKind.IGNORED)
         parts = ((self.count - ignored, "row", "set aside"), (ignored, "line", "ignored"))
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
     def describe_relevant(self, matters: Callable[[str], bool]) -> str:
-        """What was set aside and may change a verdict, with the first of it; empty where nothing may.
+        """Describes the skipped input that could change a verdict. Returns an empty string if there is none.
 
-        matters: whether a verdict is built from a field. Whole rows always matter, unless their reader says that they
-        are no events; so do fields of which only the number is known.
+        matters: whether the verdict depends on a field. Unreadable rows always matter, and so do entries that were only
+            counted, since their field is unknown.
         """
         total = self.count_of(SkipKind.UNREADABLE)
         kept = [entry for entry in self.first if skip_kind(entry.reason) is SkipKind.UNREADABLE]
@@ -136,13 +136,14 @@ class SetAsides:
 
 @dataclass(frozen=True, eq=False)
 class Fragment:
-    """A file that records one side of some processes, so that only its format can join it with the other sides.
+    """A file that records one aspect of some processes, so that only its format can join it with the others.
 
     Attributes
     ----------
-    covers, mentions: the parts of the run that it records, and those that it shows to exist; named by the format.
+    covers: the parts of the run that it records, under names that the format chooses.
+    mentions: the parts that it shows to exist.
     contents: what the format parsed.
-    combine: from the format's fragments and the run's other traces, traces that have no process in common.
+    combine: turns the format's fragments and the run's other traces into traces that share no process.
     """
 
     covers: frozenset[str]
@@ -153,24 +154,24 @@ class Fragment:
 
 @dataclass(frozen=True, eq=False)
 class Trace:
-    """One recorded execution, one row per event, in the order of its file.
+    """One recorded execution, with one row per event, in file order.
 
     Attributes
     ----------
-    processes: every process's name; the first `components` of them, in this order, are the components of vector
-        clocks. The pseudo-process of faults is never among those.
-    components: how many processes have a vector component.
-    process: int32, shape (n,): index into `processes`.
-    seq: int64, shape (n,): place in the process's program order as recorded, or file order where it was not.
-    kind: int8, shape (n,): `Kind`.
-    columns: all other columns by name, as the schema names them.
-    run: declared facts about the run.
-    set_aside: rows and fields that could not be used.
-    complete: whether the recorder closed the file; a native file without the mark may have lost its end.
-    path: where it was read from; with ``#2`` behind it for a further execution of one file.
-    inferred: what the reader concluded and the file did not say, one phrase each.
-    kept: int64, shape (n,): the file's rows that these are; None where they are all of them.
-    fragment: set where other files may record the same processes at the same time.
+    processes: the names of all processes. The first `components` of them are the components of vector clocks, in order.
+        The pseudo-process of faults is never a component.
+    components: the number of processes that have a vector component.
+    process: int32, shape (n,): an index into `processes`.
+    seq: int64, shape (n,): the position in the process's program order, as recorded or else by file order.
+    kind: int8, shape (n,): a `Kind`.
+    columns: all other columns, under the schema's names.
+    run: what the run declares.
+    set_aside: the rows and fields that were skipped.
+    complete: whether the recorder closed the file. A native file without this mark may have lost its end.
+    path: the file, with a suffix such as ``#2`` if it holds several executions.
+    inferred: a phrase for each thing that the reader concluded and the file did not state.
+    kept: int64, shape (n,): each event's row in the file, or None if all rows were kept.
+    fragment: set if other files may record the same processes during the same period.
     """
 
     processes: tuple[str, ...]
@@ -198,28 +199,28 @@ class Trace:
         return len(self.process)
 
     def __contains__(self, name: str) -> bool:
-        """Whether a column of that name was recorded."""
+        """Whether a column with this name was recorded."""
         return name in self.columns
 
     def get(self, name: str) -> Column | None:
-        """The column of scalars of that name, None where it was not recorded."""
+        """Returns a column of scalars, or None if it was not recorded."""
         column = self.columns.get(name)
         return column if isinstance(column, Column) else None
 
     def lists(self, name: str) -> ListColumn | None:
-        """The column of lists of that name, None where it was not recorded."""
+        """Returns a column of lists, or None if it was not recorded."""
         column = self.columns.get(name)
         return column if isinstance(column, ListColumn) else None
 
     def is_kind(self, *kinds: Kind) -> NDArray[np.bool_]:
-        """Shape (n,): true for events of one of the kinds."""
-        found: NDArray[np.bool_] = self.kind == int(kinds[0])  # for an enum, NumPy would widen the column
+        """Returns which events have one of the kinds."""
+        matches: NDArray[np.bool_] = self.kind == int(kinds[0])  # NumPy would widen the column for an enum
         for kind in kinds[1:]:  # much faster than np.isin
-            found |= self.kind == int(kind)
-        return found
+            matches |= self.kind == int(kind)
+        return matches
 
     def named(self, *names: str) -> NDArray[np.bool_]:
-        """Shape (n,): true for events of one of the names."""
+        """Returns which events have one of the names."""
         column = self.get("name")
         if column is None or column.texts is None:
             return np.zeros(len(self), np.bool_)
@@ -227,18 +228,18 @@ class Trace:
 
     @cached_property
     def names(self) -> frozenset[str]:
-        """The distinct event names of a vocabulary's form: ``raft.vote``. Others may be as many as there are events."""
+        """The distinct event names that look like ``raft.vote``. Free-form names could be as many as the events."""
         column = self.get("name")
         if column is None or column.texts is None:
             return frozenset()
         ours = matching(column.texts, r"^[a-z_]+\.[a-z]")
-        if self.kept is not None:  # of some rows, fewer names
+        if self.kept is not None:  # a selection may use fewer names
             ours = ours & (np.bincount(column.values[column.present], minlength=len(column.texts)) > 0)
         return frozenset(column.texts[at].as_py() for at in np.flatnonzero(ours).tolist())
 
     @cached_property
     def digest(self) -> str:
-        """Hex SHA-256 of the file that the trace was read from; empty for a trace made in memory."""
+        """The hexadecimal SHA-256 of the trace's file. It is empty for a trace that was built in memory."""
         if self.path is None:
             return ""
         # Unlike Path.is_file, this does not raise for the long "path" of many joined logs.
@@ -249,7 +250,7 @@ class Trace:
             return hashlib.file_digest(stream, "sha256").hexdigest()
 
     def process_code(self, name: str) -> int:
-        """Index of a process in `processes`, -1 where there is none of that name."""
+        """Returns a process's index in `processes`, or -1."""
         return self._codes.get(name, -1)
 
     @cached_property
@@ -257,7 +258,7 @@ class Trace:
         return {name: code for code, name in enumerate(self.processes)}
 
     def process_codes(self, column: Column) -> NDArray[np.int32]:
-        """Shape (n,): the values of a text column (a peer) as process codes; -1 where absent, -2 where unknown."""
+        """Converts a column of process names to process codes, with -1 for absent and -2 for unknown names."""
         if column.texts is None:
             return np.full(len(self), -2, np.int32)
         table = np.array([self._codes.get(text, -2) for text in column.texts.to_pylist()] + [-1], np.int32)
@@ -265,11 +266,11 @@ class Trace:
         return codes
 
     def event(self, row: int) -> str:
-        """The event's public name: ``n1:40``."""
+        """Returns an event's name, such as ``n1:40``."""
         return f"{self.processes[self.process[row]]}:{self.seq[row]}"
 
     def source(self, row: int) -> str | None:
-        """Where the event came from: ``n1.log:912``, None where that was not recorded."""
+        """Returns where an event came from, such as ``n1.log:912``, or None if that was not recorded."""
         source, line = self.get("source"), self.get("line")
         place = None if source is None else source.at(row)
         number = None if line is None else line.at(row)
@@ -278,11 +279,11 @@ class Trace:
         return str(place) if number is None else f"{place if place is not None else self.path or 'line'}:{number}"
 
     def place(self, row: int) -> str:
-        """Where the event stands: its source, or its row in the file: ``row 912``."""
+        """Returns an event's source, or else its row in the file, such as ``row 912``."""
         return self.source(row) or f"row {row if self.kept is None else self.kept[row]}"
 
     def find(self, event: str) -> int | None:
-        """The row of an event by its public name or by its source's ``file:line``; None where there is none."""
+        """Returns the row of an event, given its name or its ``file:line``. Returns None if there is no such event."""
         name, _, seq = event.rpartition(":")
         code = self._codes.get(name, -1)
         if code >= 0 and seq.isdecimal() and len(seq) <= 18:
@@ -297,12 +298,12 @@ class Trace:
         return None
 
     def fields(self, row: int) -> dict[str, Any]:
-        """Every recorded value of one event, absent ones left out."""
-        found = {name: column.at(row) for name, column in self.columns.items()}
-        return {name: value for name, value in found.items() if value is not None}
+        """Returns the recorded values of one event, without the absent ones."""
+        values = {name: column.at(row) for name, column in self.columns.items()}
+        return {name: value for name, value in values.items() if value is not None}
 
     def select(self, rows: NDArray[Any]) -> Trace:
-        """The trace of some rows, given as a mask or as row numbers; names and metadata, coverage included, stay."""
+        """Returns the trace of some rows, given as a mask or as numbers. All metadata stays, including coverage."""
         return replace(
             self,
             kept=(np.arange(len(self)) if self.kept is None else self.kept)[rows],
@@ -314,7 +315,7 @@ class Trace:
         )
 
     def window(self, start: int, end: int, column: str = "time_ns") -> Trace:
-        """The events whose `column` (a time or the index) lies in [start, end); no process's ends count as covered."""
+        """Returns the events whose `column` is in [start, end). No process's start or end counts as covered."""
         values = self.get(column)
         if values is None:
             raise KeyError(column)
@@ -323,7 +324,7 @@ class Trace:
         return replace(part, run=replace(self.run, coverage=left_out))
 
     def declaring(self, complete: bool, settle_s: float | None) -> Trace:
-        """With what the user knows: that no event is missing; for how long the run was left idle at its end."""
+        """Adds what the user knows: that no event is missing, and how long the run was idle at its end."""
         run = self.run
         if complete:
             run = replace(run, coverage={name: {"start": True, "end": True} for name in self.processes})
@@ -332,9 +333,9 @@ class Trace:
         return replace(self, run=run, complete=self.complete or complete)
 
     def to_pandas(self) -> pd.DataFrame:
-        """All columns as a data frame; text as categories, integers that may be absent as ``Int64``.
+        """Returns all columns as a data frame. Strings become categories, and optional integers ``Int64``.
 
-        Its `attrs` keep what the run declares, so that `tracekit.analyze` takes it back.
+        The frame's `attrs` keep the run's declarations, so it can be passed back to `tracekit.analyze`.
         """
         import pandas as pd
 
@@ -358,7 +359,7 @@ class Trace:
 
 
 def metadata_of(trace: Trace) -> dict[str, str]:
-    """What a native file says beside its columns."""
+    """Returns the metadata that a native file stores with its columns."""
     metadata = {
         "tracekit.version": str(VERSION),
         "tracekit.processes": _json(list(trace.processes[: trace.components])),
@@ -378,9 +379,9 @@ def _json(value: Any) -> str:
 
 
 def process_order(names: Sequence[str], declared: Sequence[str] = ()) -> tuple[tuple[str, ...], int]:
-    """All processes and how many of them are vector components: declared ones first, then as they appear.
+    """Orders the processes, declared ones first, and returns them with the number of vector components.
 
-    Processes beyond the declared order have components only where no order was declared.
+    Undeclared processes get components only if no order was declared at all.
     """
     declared = [name for name in declared if name != NEMESIS]
     known = {*declared, NEMESIS}

@@ -1,4 +1,4 @@
-"""Vector clocks as lists, from entries that name their components, or with the components in another order."""
+"""Builds vector clocks as lists, from entries with named components or from lists in another order."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from tracekit.errors import TracekitError
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.trace import SetAside
 
-LARGEST = 1 << 28
-"""Entries of all clocks together: two gigabytes."""
+MAX_ENTRIES = 1 << 28
+"""The limit on the entries of all clocks together, which is two gigabytes."""
 
 
 @immutable
 class Entries:
-    """The entries of many clocks, clock after clock.
+    """The entries of many clocks, concatenated.
 
     Attributes
     ----------
-    lengths: int64, shape (n,): how many entries each clock has.
+    lengths: int64, shape (n,): the number of entries in each clock.
     component, value: int64, shape (entries,).
     present: shape (n,): which rows have a clock.
     """
@@ -33,31 +33,31 @@ class Entries:
     present: NDArray[np.bool_]
 
     def lists(self, at: str) -> ListColumn:
-        """Each clock as a list up to its largest component, zero where it has no entry. O(n + members).
+        """Returns each clock as a list up to its largest component, with zeros for missing entries. O(n + members).
 
         Raises
         ------
-        TracekitError: TK207 where the lists would need more than two gigabytes.
+        TracekitError: TK207 if the lists would need more than two gigabytes.
         """
         owner = np.repeat(np.arange(len(self.lengths)), self.lengths)
         sizes = np.zeros(len(self.lengths), np.int64)
         np.maximum.at(sizes, owner, self.component + 1)
         offsets = np.concatenate([[0], np.cumsum(sizes)])
-        if offsets[-1] > LARGEST:
+        if offsets[-1] > MAX_ENTRIES:
             raise TracekitError(
                 "TK207",
                 "the vector clocks name too many processes",
                 at=at,
                 found=f"{int(self.component.max()) + 1:,} processes in {len(self.lengths):,} clocks",
-                want=f"at most {LARGEST:,} entries in all clocks together",
+                want=f"at most {MAX_ENTRIES:,} entries in all clocks together",
             )
         values = np.zeros(offsets[-1], np.int64)
         values[offsets[owner] + self.component] = self.value
         return ListColumn(offsets, Column(values), None if self.present.all() else self.present)
 
 
-def reordered(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
-    """The clocks with each component at its new place: ``component[old] == new``."""
+def reorder(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
+    """Moves each component to its new position: ``component[old] == new``."""
     if (component == np.arange(len(component))).all():
         return clocks
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
@@ -67,22 +67,22 @@ def reordered(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
 
 
 class NamedClocks:
-    """Gathers clocks that name their components, as maps or structs; what a `ColumnReader` is for other columns.
+    """Collects clocks with named components, from maps or structs. It has the interface of a `ColumnReader`.
 
     Parameters
     ----------
-    processes: the components in their order; names that are not among them are appended.
-    wrong: takes the clocks that name a process twice: they have no meaning.
-    at: what an error names as its place.
+    processes: the components in order. New names are appended.
+    skipped: receives the clocks that name a process twice, which are meaningless.
+    at: the location to name in errors.
     """
 
-    def __init__(self, processes: list[str], wrong: list[SetAside], at: str) -> None:
-        self.processes, self.wrong, self.at = processes, wrong, at
+    def __init__(self, processes: list[str], skipped: list[SetAside], at: str) -> None:
+        self.processes, self.skipped, self.at = processes, skipped, at
         self.codes = {name: code for code, name in enumerate(processes)}
         self.batches: list[Entries] = []
 
     def add(self, batch: pa.Array) -> None:
-        """Takes the next batch."""
+        """Adds the next batch."""
         present = numbers_of(batch.is_valid())
         if pa.types.is_struct(batch.type):
             names = [field.name for field in batch.type]
@@ -106,7 +106,7 @@ class NamedClocks:
         return np.array([self.codes[name] for name in names], np.int64)
 
     def finish(self) -> ListColumn:
-        """The whole column; TK207 as `Entries.lists`."""
+        """Returns the whole column. Raises TracekitError TK207 like `Entries.lists`."""
         parts = self.batches or [Entries(*(np.zeros(0, np.int64),) * 3, np.zeros(0, np.bool_))]
         lengths, component, value, present = (
             np.concatenate([getattr(part, name) for part in parts])
@@ -114,17 +114,19 @@ class NamedClocks:
         )
         owner = np.repeat(np.arange(len(lengths)), lengths)
         places = owner * len(self.processes) + component
-        if not (np.diff(places) > 0).all():  # else each stands there once
+        if not (np.diff(places) > 0).all():  # strictly increasing means no duplicates
             _, first = np.unique(places, return_index=True)
             for row in unique(np.delete(owner, first)).tolist():
-                names, told = (array[owner == row].tolist() for array in (component, value))
-                text = str([(self.processes[code], number) for code, number in zip(names, told, strict=True)])
-                self.wrong.append(SetAside(f"row {row}", "a vector clock names a process twice", text[:120], "vclock"))
+                names, numbers = (array[owner == row].tolist() for array in (component, value))
+                text = str([(self.processes[code], number) for code, number in zip(names, numbers, strict=True)])
+                self.skipped.append(
+                    SetAside(f"row {row}", "a vector clock names a process twice", text[:120], "vclock")
+                )
                 present[row] = False
         return Entries(lengths, component, value, present).lists(self.at)
 
 
 def _numbers(array: pa.Array) -> Int64:
-    """Numbers, 0 where there is none; those of 2^63 and above are negative, which no clock is."""
+    """Converts to int64, with 0 for nulls. Values of 2^63 and above become negative, and so invalid."""
     filled = (array.cast(pa.int64()) if pa.types.is_null(array.type) else array).fill_null(0)
     return numbers_of(filled).astype(np.int64)
