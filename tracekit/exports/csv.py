@@ -1,4 +1,4 @@
-"""CSV with the schema's columns; what CSV has no form for is JSON text in its cells."""
+"""Writes CSV with the schema's columns. Values that CSV cannot express are written as JSON."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 import pyarrow.csv
 
 from tracekit.exports.export import Export
-from tracekit.exports.text import Texts, batches, json_texts, quoted, wrapped
+from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.parquet import to_table
@@ -51,9 +51,9 @@ def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
 
 
 def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
-    """Vector clocks as JSON objects from process to number."""
+    """Formats vector clocks as JSON objects keyed by process."""
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
-    names = wrapped("", quoted(trace.processes[: trace.components]), ":")
+    names = enclose("", quote_all(trace.processes[: trace.components]), ":")
     offsets, values, present = clocks.offsets, clocks.items.values, clocks.present
 
     def texts(start: int, end: int) -> pa.Array:
@@ -64,7 +64,7 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
         lists = pa.ListArray.from_arrays(
             pa.array((offsets[start : end + 1] - low).astype(np.int32)), entries, mask=pa.array(~present[start:end])
         )
-        return wrapped("{", pc.binary_join(lists, ","), "}")
+        return enclose("{", pc.binary_join(lists, ","), "}")
 
     return texts
 

@@ -1,4 +1,4 @@
-"""The graph of happens-before in Graphviz's language."""
+"""Writes the happens-before graph for Graphviz."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from tracekit.exports.graphml import graph_of
 from tracekit.exports.window import DECLARATIONS, Window, diagram
 from tracekit.trace.output import write_whole
 
-MOST = 10_000
-"""Events: Graphviz takes very long to lay out more."""
+MAX_EVENTS = 10_000
+"""Graphviz takes too long to lay out more events."""
 COLOURS = 9
 ESCAPES = str.maketrans({"\\": "\\\\", '"': "&quot;", "&": "&amp;"})
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """A colour for each process; messages are dashed. Raises TracekitError TK241 above `MOST` events."""
+    """Gives each process a colour, and dashes the messages. Raises TracekitError TK241 above `MAX_EVENTS`."""
     from networkx.drawing.nx_pydot import to_pydot
 
-    window.limit(MOST, "Graphviz")
+    window.limit(MAX_EVENTS, "Graphviz")
     graph, trace = graph_of(window), window.trace
     graph.graph["node"] = {"shape": "box", "style": "filled", "colorscheme": f"pastel1{COLOURS}", "fontname": "Arial"}
     for row, node in graph.nodes.items():

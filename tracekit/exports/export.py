@@ -12,15 +12,15 @@ from tracekit.trace.trace import Trace
 
 @immutable_value
 class Export:
-    """A way in which a trace can be written; its module in ``exports`` has it as ``EXPORT``.
+    """A file format that a trace can be written in. Its module in ``exports`` defines it as ``EXPORT``.
 
     Attributes
     ----------
-    name: as in ``--to``; where a format of the same name is read, it reads what was written.
-    endings: of file names that mean it: ``.csv``.
-    write: writes the trace to the path, and returns what it could not write, a phrase each. Raises TracekitError TK1xx.
-    window: of a diagram: as `write`, but only the events at the given rows.
-    next_step: what to do with the file, whose name goes into the braces.
+    name: the name used with ``--to``. A reader of the same name can read the output.
+    endings: the file extensions that select it, such as ``.csv``.
+    write: writes a trace to a path, and returns a phrase for each thing that it left out. Raises TracekitError TK1xx.
+    window: for diagrams, does what `write` does for the events at the given rows.
+    next_step: what to do with the file. Its name replaces the braces.
     """
 
     name: str

@@ -1,4 +1,4 @@
-"""The graph of happens-before as GraphML, for networkx, Gephi and yEd."""
+"""Writes the happens-before graph as GraphML, for networkx, Gephi and yEd."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from tracekit.trace.schema import Kind
 if TYPE_CHECKING:
     import networkx as nx
 
-MOST = 100_000
-"""Events: networkx needs some kilobytes for each."""
+MAX_EVENTS = 100_000
+"""networkx needs a few kilobytes for each event."""
 
 
 def graph_of(window: Window) -> nx.DiGraph[int]:
-    """Events by their rows. An edge's `reason` is ``same process`` or ``message``."""
+    """Returns a graph whose nodes are row numbers. An edge's `reason` is ``same process`` or ``message``."""
     import networkx as nx
 
     graph: nx.DiGraph[int] = nx.DiGraph()
@@ -34,10 +34,10 @@ def graph_of(window: Window) -> nx.DiGraph[int]:
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Each node has its event's name and all its fields, lists as JSON. Raises TracekitError TK241 above `MOST`."""
+    """Gives each node its event's name and fields. Raises TracekitError TK241 above `MAX_EVENTS`."""
     import networkx as nx
 
-    window.limit(MOST, "GraphML")
+    window.limit(MAX_EVENTS, "GraphML")
     graph, trace = graph_of(window), window.trace
     for row, node in graph.nodes.items():
         fields = trace.fields(row) | {
@@ -52,7 +52,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
 
 def _value(value: Any) -> Any:
-    """GraphML has no lists, and XML no control characters."""
+    """Converts a value for GraphML, which has no lists and no control characters."""
     if isinstance(value, list):
         return json.dumps(value)
     return clean(value) if isinstance(value, str) else value

@@ -1,7 +1,7 @@
-"""The clients' history as Jepsen writes it, for Knossos and Elle.
+"""Writes the clients' history in Jepsen's format, for Knossos and Elle.
 
-They take the order of lines for real time, and want processes that are numbered, have one operation open at a time, and
-never go on after an unknown outcome.
+These tools treat line order as real time. They expect numbered processes that have one open operation at a time and
+never continue after an unknown outcome.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
 from tracekit.exports.export import Export
-from tracekit.exports.text import as_json, batches, concatenated, write_lines
+from tracekit.exports.text import as_json, batches, concatenate, write_lines
 from tracekit.formats.tracing.span_table import cells
 from tracekit.history.operations import Operations, Outcome, operations_of
 from tracekit.history.sessions import READS
@@ -34,11 +34,11 @@ WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Two maps for each operation; keys as ``jepsen.independent`` has them. O(n log n).
+    """Writes two maps for each operation, with keys in the style of ``jepsen.independent``. O(n log n).
 
     Raises
     ------
-    TracekitError: TK242 where the run has no operations.
+    TracekitError: TK242 if the run has no operations.
     """
     operations = operations_of(trace)
     if not len(operations):
@@ -46,9 +46,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             "TK242", "the run has no client operations, and a Jepsen history holds nothing else", at=trace.path,
             help="a mapping says which lines or spans are operations: tracekit explain mapping",
         )  # fmt: skip
-    # Entry 2k is the invocation of operation k, 2k + 1 its completion. Operations that touch are concurrent.
-    moments = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
-    order = order_by(moments, np.arange(len(moments)) % 2)
+    # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch are concurrent.
+    times = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
+    order = order_by(times, np.arange(len(times)) % 2)
     process, free = np.empty(len(operations), np.int64), np.full(len(trace.processes), -1)
     owner, below = operations.process.astype(np.int64), np.full(len(operations), -1)
     used = kernels("lanes", work=len(order)).lanes(order, owner, process, free, below)
@@ -57,7 +57,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         for start, end in batches(len(order)):
             which, completes = order[start:end] // 2, order[start:end] % 2 == 1
             members = _members(trace, operations, which, completes)
-            write_lines(file, concatenated("{:index ", np.arange(start, end), ", :process ", process[which], members))
+            write_lines(file, concatenate("{:index ", np.arange(start, end), ", :process ", process[which], members))
 
     write_whole(path, history)
     return _left_out(trace, operations, split=used > len(np.unique(owner)))
@@ -67,37 +67,37 @@ def _members(trace: Trace, operations: Operations, which: Int64, completes: Any)
     invoke, completion, outcome = operations.invoke[which], operations.completion[which], operations.outcome[which]
     f, key = (pc.coalesce(cells(trace, name, invoke), cells(trace, name, completion)) for name in ("f", "key"))
     given, got = _values(trace, invoke), _values(trace, completion)
-    # Jepsen repeats the argument at the completion. But nil is an answer of a read, and nothing is its argument.
+    # Jepsen repeats the argument in the completion, except for a read, where nil is a real result.
     reads = pc.is_in(f, pa.array(sorted(READS)))
     answer = pc.if_else(reads, got, pc.coalesce(got, given))
     argument = pc.if_else(pc.or_(reads, invoke >= 0), given, got)
     value = pc.if_else(completes, answer, argument).fill_null("nil")
     # An unknown outcome is written at the end, where its time would be out of order.
     timed = np.where(completes, np.where(outcome == Outcome.INFO, -1, completion), invoke)
-    return concatenated(
+    return concatenate(
         ", :type ", pa.array(TYPES).take(np.where(completes, outcome, len(Outcome))),
         ", :f ", _each(f, _keyword).fill_null("nil"),
-        ", :value ", pc.coalesce(concatenated("[", as_json(key), " ", value, "]"), value),
-        concatenated(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
-        concatenated(", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"),
+        ", :value ", pc.coalesce(concatenate("[", as_json(key), " ", value, "]"), value),
+        concatenate(", :time ", cells(trace, "time_ns", timed)).fill_null(""),
+        concatenate(", :client ", as_json(pa.array(trace.processes).take(operations.process[which])), "}"),
     )  # fmt: skip
 
 
 def _values(trace: Trace, rows: Int64) -> pa.Array:
-    """The value or the transaction at each row, as EDN; null where there is none."""
+    """Returns each row's value or transaction as EDN, or null."""
     values, transactions = _each(cells(trace, "value", rows), _of_json), trace.lists("txn")
     if transactions is None or isinstance(transactions.items, Column):
         return values
     lists = transactions.take(np.maximum(rows, 0)).to_arrow()
     f, key, value = (lists.values.field(name) for name in ("f", "key", "value"))
     f, key, value = (texts.fill_null("nil") for texts in (_each(f, _keyword), as_json(key), _each(value, _of_json)))
-    steps = concatenated("[", f, " ", key, " ", value, "]")
-    whole = concatenated("[", pc.binary_join(pa.ListArray.from_arrays(lists.offsets, steps), " "), "]")
+    steps = concatenate("[", f, " ", key, " ", value, "]")
+    whole = concatenate("[", pc.binary_join(pa.ListArray.from_arrays(lists.offsets, steps), " "), "]")
     return pc.if_else(pc.and_(lists.is_valid(), rows >= 0), whole, values)
 
 
 def _each(values: pa.Array, translate: Callable[[str], str]) -> pa.Array:
-    """Texts translated, each distinct one once; numbers as they are."""
+    """Translates each distinct string once. Numbers are only formatted."""
     if values.type != pa.string():
         return values.cast(pa.string())
     coded = values.dictionary_encode()

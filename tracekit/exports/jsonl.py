@@ -1,4 +1,4 @@
-"""JSON Lines as the Recorder writes them: everything that a native file holds, as text."""
+"""Writes JSON Lines as the Recorder does. They hold everything that a native file holds."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 SIMPLE = r'^(-?(0|[1-9][0-9]{0,17})|"[^"\\\x00-\x1f\x7f]*")$'
-"""Texts that surely are canonical JSON; the others are looked at one by one."""
+"""Matches strings that are certainly canonical JSON. The others are checked one by one."""
 INTEGER = r"^-?[0-9]+$"
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes the trace; read again, it is the same table with the same metadata. O(bytes)."""
+    """Writes the trace. Reading it back gives the same table and the same metadata. O(bytes)."""
     whole = {
         "process": Column(trace.process, None, pa.array(trace.processes, pa.string())),
         "seq": Column(trace.seq),
@@ -47,7 +47,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 
 def _metadata(trace: Trace, types: dict[str, Any]) -> dict[str, Any]:
-    """What a native file has as metadata, and the columns' types, which JSON cannot tell in every case."""
+    """Returns the native metadata, plus the column types, which JSON does not always show."""
     native = {key.decode(): value for key, value in to_table(trace.select(trace.kind < 0)).schema.metadata.items()}
     native.pop("tracekit.complete")
     order = ["tracekit.version", "tracekit.run", "tracekit.processes", "tracekit.set_aside"]
@@ -63,7 +63,7 @@ def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
 
 
 def _is_json(column: Column) -> bool:
-    """Whether every text is canonical JSON, so that it can stand for itself, and some are more than integers."""
+    """Whether the strings can be embedded directly: all are canonical JSON, and not all are integers."""
     if column.texts is None or not len(column.texts):
         return False
     texts = column.texts

@@ -1,4 +1,4 @@
-"""A window of a run as a Mermaid sequence diagram, which GitHub and GitLab draw inside Markdown."""
+"""Writes a window of a run as a Mermaid sequence diagram, which GitHub and GitLab render in Markdown."""
 
 from __future__ import annotations
 
@@ -12,25 +12,25 @@ from tracekit.exports.window import DECLARATIONS, Window, diagram
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind
 
-MOST = 250
-"""Events: Mermaid refuses more than 50,000 characters."""
+MAX_EVENTS = 250
+"""Mermaid refuses diagrams of more than 50,000 characters."""
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Raises TracekitError TK241 above `MOST` events.
+    """Writes the diagram. Raises TracekitError TK241 above `MAX_EVENTS`.
 
-    Mermaid's arrows are horizontal, but messages take time and overtake each other. So a send is a note, and the arrow
-    is drawn where the message arrives, with the name of its send.
+    Mermaid's arrows are horizontal, but messages take time and overtake each other. So a send is drawn as a note, and
+    the arrow is drawn where the message arrives, labelled with the name of its send.
     """
-    window.limit(MOST, "a sequence diagram")
+    window.limit(MAX_EVENTS, "a sequence diagram")
     trace = window.trace
     rows = window.rows[trace.kind[window.rows] != Kind.FAULT]
-    lines = [f"participant p{p} as {_escaped(trace.processes[p])}" for p in np.unique(trace.process[rows]).tolist()]
+    lines = [f"participant p{p} as {_escape(trace.processes[p])}" for p in np.unique(trace.process[rows]).tolist()]
     for row in rows.tolist():
         words = clean(shorten(f"{trace.event(row)} {window.execution.text(row)}", 90))
-        text, here = "<br/>".join(map(_escaped, wrapped(words, 36))), f"p{trace.process[row]}"
+        text, here = "<br/>".join(map(_escape, wrapped(words, 36))), f"p{trace.process[row]}"
         arrows = [
-            f"p{trace.process[send]}->>{here}: {text}<br/>(sent at {_escaped(trace.event(send))})"
+            f"p{trace.process[send]}->>{here}: {text}<br/>(sent at {_escape(trace.event(send))})"
             for send in window.sends[window.receives == row].tolist()
         ]
         lines += arrows or [f"Note over {here}: {text}"]
@@ -40,9 +40,9 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     return ("times, and fields that are not in an event's description", DECLARATIONS, *unordered)
 
 
-def _escaped(text: str) -> str:
-    """All that Mermaid might take for syntax, as its character codes."""
-    return re.sub(r"[^\w .,:/()=\[\]…-]|(?<=wrap):", lambda found: f"#{ord(found[0])};", clean(text))
+def _escape(text: str) -> str:
+    """Replaces everything that Mermaid might treat as syntax by character codes."""
+    return re.sub(r"[^\w .,:/()=\[\]…-]|(?<=wrap):", lambda match: f"#{ord(match[0])};", clean(text))
 
 
 EXPORT = diagram(

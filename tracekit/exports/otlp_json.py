@@ -1,4 +1,4 @@
-"""OTLP/JSON, an export request a line. Spans stay spans; in any other run each event becomes a span of no duration."""
+"""Writes OTLP/JSON, one export request per line. In a run without spans, each event becomes a zero-length span."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pyarrow.compute as pc
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.exports.export import Export
-from tracekit.exports.text import as_json, comma_separated, concatenated, json_texts, write_json_lines
+from tracekit.exports.text import as_json, comma_separated, concatenate, json_texts, write_json_lines
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.formats.tracing.span_table import SpanTable, cells
 from tracekit.order.spans import SpanKind
@@ -23,14 +23,14 @@ from tracekit.trace.output import write_whole
 from tracekit.trace.trace import Trace
 
 REQUEST = 2048
-"""Spans in a line: collectors refuse large requests."""
+"""Spans per line. Collectors refuse large requests."""
 VALUES = {pa.string(): "stringValue", pa.int64(): "intValue", pa.float64(): "doubleValue", pa.bool_(): "boolValue"}
 YEAR_2000 = 946_684_800 * 10**9
 
 
 @immutable_value
 class _Spans:
-    """Columns with a row for each span, by OTLP's names. nested: members that are JSON already."""
+    """Columns with one row per span, under OTLP's names. The members in `nested` are already JSON."""
 
     resource: dict[str, pa.Array]
     members: dict[str, pa.Array]
@@ -40,7 +40,7 @@ class _Spans:
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Each line can be posted to a collector's ``/v1/traces``. O(n log n)."""
+    """Writes lines that can each be posted to a collector's ``/v1/traces``. O(n log n)."""
     table = SpanTable(trace)
     spans = _of_spans(table) if len(table) and "span.id" in trace and "time_ns" in trace else _of_events(Window(trace))
 
@@ -57,10 +57,10 @@ def _request(spans: _Spans, some: slice) -> str:
     members = {name: as_json(values[some]) for name, values in spans.members.items()}
     members |= {name: texts[some] for name, texts in spans.nested.items()}
     members["attributes"] = _attributes(spans.attributes, some, size)
-    objects = concatenated("{", comma_separated([concatenated(f'"{k}":', v) for k, v in members.items()], size), "}")
+    objects = concatenate("{", comma_separated([concatenate(f'"{k}":', v) for k, v in members.items()], size), "}")
     table = pa.table({"resource": _attributes(spans.resource, some, size), "span": objects})
     groups = table.group_by("resource", use_threads=False).aggregate([("span", "list")])
-    resources = concatenated(
+    resources = concatenate(
         '{"resource":{"attributes":', groups["resource"], '},"scopeSpans":[{"spans":[',
         pc.binary_join(groups["span_list"], ","), "]}]}",
     )  # fmt: skip
@@ -70,10 +70,10 @@ def _request(spans: _Spans, some: slice) -> str:
 def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Array:
     pairs = []
     for name, values in columns.items():
-        text = concatenated('"', values[some], '"') if values.type == pa.int64() else as_json(values[some])
+        text = concatenate('"', values[some], '"') if values.type == pa.int64() else as_json(values[some])
         head = f'{{"key":{orjson.dumps(name).decode()},"value":{{"{VALUES.get(values.type, "intValue")}":'
-        pairs.append(concatenated(head, text, "}}"))
-    return concatenated("[", comma_separated(pairs, size), "]")
+        pairs.append(concatenate(head, text, "}}"))
+    return concatenate("[", comma_separated(pairs, size), "]")
 
 
 def _of_spans(table: SpanTable) -> _Spans:
@@ -84,14 +84,14 @@ def _of_spans(table: SpanTable) -> _Spans:
     process = pa.array(trace.processes).take(trace.process[table.starts])
     links = table.links()
     owners, requests, ids = ([link[k] for link in links] for k in range(3))
-    error = concatenated(',"message":', as_json(table.text("span.error"))).fill_null("")
+    error = concatenate(',"message":', as_json(table.text("span.error"))).fill_null("")
     members = {
         "traceId": _ids(table.text("span.trace").fill_null("1"), 32), "spanId": _ids(table.text("span.id"), 16),
         "parentSpanId": _ids(table.text("span.parent"), 16), "name": table.text("span.name"),
         "kind": pa.array(table.kinds()), "startTimeUnixNano": start, "endTimeUnixNano": end,
     }  # fmt: skip
     nested = {
-        "status": concatenated('{"code":', table.failed() + 1, error, "}"),
+        "status": concatenate('{"code":', table.failed() + 1, error, "}"),
         "links": _links(len(table), pa.array(owners, pa.int64()), *(pa.array(x, pa.string()) for x in (requests, ids))),
     }
     service, instance = pc.coalesce(table.text("span.service"), process), table.text("span.instance")
@@ -100,7 +100,7 @@ def _of_spans(table: SpanTable) -> _Spans:
 
 
 def _of_events(window: Window) -> _Spans:
-    """The run is one request. A receive is a consumer that links to the producer of its message."""
+    """Presents the run as one request. A receive is a consumer span that links to its message's producer."""
     trace, rows = window.trace, window.rows
     time, place = pa.array(window.times()[rows]), np.argsort(rows)
     left_out = [MEANING, *window.left_out]
@@ -109,10 +109,10 @@ def _of_events(window: Window) -> _Spans:
     kind = np.full(len(trace), int(SpanKind.INTERNAL))
     kind[window.sends], kind[window.receives] = SpanKind.PRODUCER, SpanKind.CONSUMER
     members = {
-        "traceId": pa.repeat(request, len(rows)), "spanId": _ids(concatenated(rows + 1), 16),
+        "traceId": pa.repeat(request, len(rows)), "spanId": _ids(concatenate(rows + 1), 16),
         "name": window.labels(rows), "kind": pa.array(kind[rows]), "startTimeUnixNano": start, "endTimeUnixNano": end,
     }  # fmt: skip
-    senders = concatenated(window.sends + 1)
+    senders = concatenate(window.sends + 1)
     links = _links(len(rows), pa.array(place[window.receives]), pa.repeat(request, len(senders)), senders)
     attributes = {"tracekit.event": window.events(rows)} | {
         name: cells(trace, name, rows) if isinstance(column, Column) else json_texts(column.take(rows))(0, len(rows))
@@ -123,28 +123,28 @@ def _of_events(window: Window) -> _Spans:
 
 
 def _since_1970(start: pa.Array, end: pa.Array, left_out: list[str]) -> tuple[pa.Array, pa.Array]:
-    """Times as text. To OTLP, 0 means no time, and there are no negative ones."""
+    """Formats times as strings, shifting those without a date. OTLP reads 0 as missing, and has no negative times."""
     first = pc.min(start).as_py()
     if first is not None and first < YEAR_2000:
         left_out.append("the date, which is not recorded: the run starts on 1 January 2000")
         start, end = (pc.add(pc.subtract(times, first), YEAR_2000) for times in (start, end))
-    return concatenated(start.view(pa.uint64())), concatenated(end.view(pa.uint64()))
+    return concatenate(start.view(pa.uint64())), concatenate(end.view(pa.uint64()))
 
 
 def _ids(texts: pa.Array, digits: int) -> pa.Array:
-    """Ids of OTLP's length: hexadecimal ones are padded, others hashed."""
+    """Gives ids the length that OTLP requires. Hexadecimal ones are padded, and others are hashed."""
     other = pc.invert(pc.match_substring_regex(texts, f"^[0-9a-f]{{1,{digits}}}$")).fill_null(False)
     hashed = [hashlib.sha256(text.encode()).hexdigest()[:digits] for text in texts.filter(other).to_pylist()]
     return pc.ascii_lpad(pc.replace_with_mask(texts, other, pa.array(hashed, pa.string())), digits, "0")
 
 
 def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> pa.Array:
-    """Each span's list of links, as JSON; null where it has none."""
-    links = concatenated('{"traceId":"', _ids(requests, 32), '","spanId":"', _ids(ids, 16), '"}')
+    """Returns each span's links as a JSON list, or null if it has none."""
+    links = concatenate('{"traceId":"', _ids(requests, 32), '","spanId":"', _ids(ids, 16), '"}')
     sizes = np.bincount(numbers_of(owners), minlength=spans)
     offsets = pa.array(np.append(0, np.cumsum(sizes)), pa.int32())
     lists = pa.ListArray.from_arrays(offsets, links.take(pc.sort_indices(owners)), mask=pa.array(sizes == 0))
-    return concatenated("[", pc.binary_join(lists, ","), "]")
+    return concatenate("[", pc.binary_join(lists, ","), "]")
 
 
 EXPORT = Export(

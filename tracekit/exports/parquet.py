@@ -1,4 +1,4 @@
-"""The native file."""
+"""Writes the native Parquet file."""
 
 from __future__ import annotations
 

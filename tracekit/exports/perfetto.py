@@ -1,7 +1,7 @@
-"""Trace events as JSON, for ui.perfetto.dev and chrome://tracing: a track per process, an arrow per message.
+"""Writes trace events for ui.perfetto.dev and chrome://tracing, with a track per process and an arrow per message.
 
-Arrows attach only to slices, so each event is a slice of one nanosecond. Spans and operations may overlap in any way,
-which only asynchronous slices may.
+Arrows attach only to slices, so each event becomes a slice of one nanosecond. Spans and operations can overlap
+arbitrarily, so they become asynchronous slices.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from tracekit.base.words import count
 from tracekit.exports.text import (
     as_json,
     batches,
-    concatenated,
+    concatenate,
+    enclose,
     json_objects,
     json_texts,
-    quoted,
-    wrapped,
+    quote_all,
     write_json_lines,
 )
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
@@ -33,14 +33,14 @@ from tracekit.trace.output import write_whole
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Times count from the first event; each event has all its recorded fields as arguments. O(n log n)."""
+    """Writes times relative to the first event, and each event's fields as its arguments. O(n log n)."""
     writer = _Writer(window)
 
     def document(file: BinaryIO) -> None:
         file.write(b'{"displayTimeUnit":"ns","traceEvents":[{"ph":"M","pid":0,"name":"tracekit","args":{}}\n')
         for part in (writer.tracks, writer.events, writer.arrows, writer.intervals):
             for members in part():
-                write_json_lines(file, wrapped(",{", members, "}"))
+                write_json_lines(file, enclose(",{", members, "}"))
         file.write(b"]}\n")
 
     write_whole(path, document)
@@ -50,7 +50,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
 
 
 class _Writer:
-    """Makes the members of trace events, many at a time."""
+    """Formats the members of trace events in batches."""
 
     def __init__(self, window: Window) -> None:
         self.window, self.trace = window, window.trace
@@ -60,14 +60,14 @@ class _Writer:
 
     def at(self, rows: Rows) -> pa.Array:
         track, (whole, fraction) = self.trace.process[rows] + 1, np.divmod(self.time[rows], 1000)
-        digits = pc.ascii_lpad(concatenated(fraction), 3, "0")
-        return concatenated(',"pid":', track, ',"tid":', track, ',"ts":', whole, ".", digits)
+        digits = pc.ascii_lpad(concatenate(fraction), 3, "0")
+        return concatenate(',"pid":', track, ',"tid":', track, ',"ts":', whole, ".", digits)
 
     def tracks(self) -> Iterator[pa.Array]:
         used = np.unique(self.trace.process[self.rows])
-        names, track = quoted(self.trace.processes).take(used), concatenated(',"pid":', used + 1, ',"tid":', used + 1)
+        names, track = quote_all(self.trace.processes).take(used), concatenate(',"pid":', used + 1, ',"tid":', used + 1)
         for what in ("process_name", "thread_name"):
-            yield concatenated(f'"ph":"M","name":"{what}"', track, ',"args":{"name":', names, "}")
+            yield concatenate(f'"ph":"M","name":"{what}"', track, ',"args":{"name":', names, "}")
 
     def events(self) -> Iterator[pa.Array]:
         members = {name: json_texts(column.take(self.rows)) for name, column in self.trace.columns.items()}
@@ -76,14 +76,14 @@ class _Writer:
         for start, end in batches(len(self.rows)):
             rows = self.rows[start:end]
             names = as_json(self.window.labels(rows))
-            yield concatenated('"ph":"X","dur":0.001,"name":', names, self.at(rows), ',"args":', fields(start, end))
+            yield concatenate('"ph":"X","dur":0.001,"name":', names, self.at(rows), ',"args":', fields(start, end))
 
     def arrows(self) -> Iterator[pa.Array]:
-        """Each has an id of its own, also those of one multicast."""
+        """Yields the arrows. Each gets its own id, even within one multicast."""
         for phase, rows in (('"f","bp":"e"', self.window.receives), ('"s"', self.window.sends)):
             for start, end in batches(len(rows)):
                 head = f'"ph":{phase},"cat":"message","name":"message","id":'
-                yield concatenated(head, np.arange(start, end) + 1, self.at(rows[start:end]))
+                yield concatenate(head, np.arange(start, end) + 1, self.at(rows[start:end]))
 
     def intervals(self) -> Iterator[pa.Array]:
         operations, inside = self.window.execution.operations, np.append(self.window.inside, False)
@@ -97,7 +97,7 @@ class _Writer:
                 names = as_json(cells(self.trace, column, starts[some], pa.string()).fill_null(what))
                 for phase, rows in (("b", starts[some]), ("e", ends[some])):
                     head = f'"ph":"{phase}","cat":"{what}","id2":{{"local":"0x'
-                    yield concatenated(head, some + 1, '"},"name":', names, self.at(rows))
+                    yield concatenate(head, some + 1, '"},"name":', names, self.at(rows))
 
 
 EXPORT = diagram(

@@ -1,4 +1,4 @@
-"""ShiViz logs: each event with its vector clock, in the form that ShiViz reads without being told how."""
+"""Writes each event with its vector clock, in the form that ShiViz reads by default."""
 
 from __future__ import annotations
 
@@ -14,28 +14,28 @@ from tracekit.base.arrays import order_by
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.exports.export import Export
-from tracekit.exports.text import quoted, wrapped, write_lines
+from tracekit.exports.text import enclose, quote_all, write_lines
 from tracekit.trace.columns import Column
 from tracekit.trace.output import write_whole
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 SHOWN = ("name", "f", "key", "value", "message", "peer")
-"""Columns that make up an event's text, after its kind."""
+"""The columns that follow the kind in an event's text."""
 NAME = re.compile(r"[^\s{]+")
 CELLS = 1 << 22
-"""Entries of clocks that are written at a time."""
+"""Clock entries written at once."""
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes two lines an event: its text; its process and its vector clock, as happens-before gives it. O(n p).
+    """Writes two lines per event: its text, then its process and vector clock. O(n p).
 
-    The clocks are computed, not those recorded: in ShiViz every event ticks. Fault events stand outside of all order
-    and are left out.
+    The clocks are computed from happens-before instead of being copied, because ShiViz requires every event to tick.
+    Fault events are not part of that order, and are left out.
 
     Raises
     ------
-    TracekitError: TK112 for a process whose name ShiViz cannot read, TK113 where messages form a cycle.
+    TracekitError: TK112 if ShiViz cannot read a process's name, TK113 if the messages form a cycle.
     """
     for name in trace.processes:
         if not NAME.fullmatch(name):
@@ -68,17 +68,17 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 
 def _clocks(vectors: np.ndarray[tuple[int, ...], np.dtype[np.int64]], processes: tuple[str, ...]) -> pa.Array:
-    """Each row as a JSON object of what is not zero."""
-    labels = wrapped("", quoted(processes), ":").to_pylist()
+    """Formats each row as a JSON object of its non-zero entries."""
+    labels = enclose("", quote_all(processes), ":").to_pylist()
     entries = [
-        wrapped(label, pa.array(vectors[:, k], mask=vectors[:, k] == 0).cast(pa.string()), "")
+        enclose(label, pa.array(vectors[:, k], mask=vectors[:, k] == 0).cast(pa.string()), "")
         for k, label in enumerate(labels)
     ]
-    return wrapped("{", pc.binary_join_element_wise(*entries, ",", null_handling="skip"), "}")
+    return enclose("{", pc.binary_join_element_wise(*entries, ",", null_handling="skip"), "}")
 
 
 def _texts(trace: Trace, rows: np.ndarray[tuple[int, ...], np.dtype[np.int64]]) -> pa.Array:
-    """What each event did, on one line and never empty."""
+    """Returns each event's text, on one line and never empty."""
     kinds = pa.array([kind.label for kind in Kind], pa.string())
     parts = [pc.take(kinds, pa.array(trace.kind[rows]))]
     for name in SHOWN:

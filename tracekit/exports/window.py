@@ -1,4 +1,4 @@
-"""What exports for other viewers share: some events in causal order, with their messages, labels and times."""
+"""What the exports for viewers share: a set of events in causal order, with their messages, labels and times."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.exports.export import Export
-from tracekit.exports.text import concatenated
+from tracekit.exports.text import concatenate
 from tracekit.formats.tracing.span_table import cells
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 DECLARATIONS = "what the run declares (claims, bounds, coverage)"
 MEANING = "what fields mean: viewers show them, but checks need the original file"
-APART = 2
-"""Nanoseconds by which events of the same moment are moved apart."""
+MIN_GAP_NS = 2
+"""Simultaneous events are moved this many nanoseconds apart."""
 
 
 class Window:
-    """Some events of a run. Their order is that of the whole run.
+    """Some events of a run, ordered as they are in the whole run.
 
     Attributes
     ----------
     rows: int64, shape (n,), in an order that respects happens-before.
-    inside: bool, for each event of the run.
-    sends, receives: int64, shape (m,): rows of the messages with both ends inside.
-    left_out: what a reader of the window should know.
+    inside: for each event of the run, whether it is in the window.
+    sends, receives: int64, shape (m,): the rows of the messages that have both ends inside.
+    left_out: phrases for what the window omits.
     """
 
     def __init__(self, trace: Trace, rows: Rows | None = None) -> None:
@@ -49,7 +49,7 @@ class Window:
         self.left_out = [f"the arrows of {count(cut, 'message')} with one end outside the window"] * (cut > 0)
 
     def limit(self, most: int, what: str) -> None:
-        """Raises TracekitError TK241 where there are more events."""
+        """Raises TracekitError TK241 if the window has too many events."""
         if len(self.rows) > most:
             example = self.trace.event(int(self.rows[len(self.rows) // 2]))
             raise TracekitError(
@@ -58,9 +58,9 @@ class Window:
             )  # fmt: skip
 
     def times(self) -> Rows:
-        """For each event of the run, in ns. No two are equal: viewers know the order of events by their times alone."""
+        """Returns a time in ns for each event of the run. All differ, because viewers order events by time alone."""
         recorded, times = self._clock(), np.zeros(len(self.trace), np.int64)
-        rows, steps = self.rows[order_by(recorded[self.rows])], APART * np.arange(len(self.rows))
+        rows, steps = self.rows[order_by(recorded[self.rows])], MIN_GAP_NS * np.arange(len(self.rows))
         times[rows] = np.maximum.accumulate(recorded[rows] - steps) + steps
         return times
 
@@ -77,21 +77,21 @@ class Window:
         return self.execution.happens_before.lamport(np.arange(len(self.trace))) * 10**6
 
     def labels(self, rows: Rows) -> pa.Array:
-        """``send raft.vote``, ``ok read``: without values, so that a viewer groups and colours like events."""
+        """Returns labels such as ``ok read``. They have no values, so that a viewer groups similar events."""
         kind = pa.array([kind.label for kind in Kind]).take(self.trace.kind[rows])
         name = pc.coalesce(*(cells(self.trace, column, rows, pa.string()) for column in ("name", "f")))
-        return pc.coalesce(pc.if_else(pc.equal(kind, "internal"), name, concatenated(kind, " ", name)), kind)
+        return pc.coalesce(pc.if_else(pc.equal(kind, "internal"), name, concatenate(kind, " ", name)), kind)
 
     def events(self, rows: Rows) -> pa.Array:
-        """``n1:40``."""
+        """Returns event names such as ``n1:40``."""
         processes = pa.array(self.trace.processes, pa.string())
-        return concatenated(processes.take(self.trace.process[rows]), ":", self.trace.seq[rows])
+        return concatenate(processes.take(self.trace.process[rows]), ":", self.trace.seq[rows])
 
 
 def diagram(
     name: str, summary: str, endings: tuple[str, ...], draw: Callable[[Window, Path], tuple[str, ...]], next_step: str
 ) -> Export:
-    """The export that draws a whole run, or a window of it."""
+    """Returns an export that draws a whole run or a window of it."""
 
     def write(trace: Trace, path: Path, rows: Rows | None = None) -> tuple[str, ...]:
         window = Window(trace, rows)
