@@ -1,4 +1,4 @@
-"""The fields and event names of each domain, one file each, shared by checks, reference implementations and docs."""
+"""The fields and event names of each domain, shared by the checks, the reference implementations and the docs."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from tracekit.vocabulary.history import describe_step
 
 @cache
 def vocabularies() -> dict[str, Vocabulary]:
-    """Every domain by its prefix."""
+    """Returns every domain by its prefix."""
     modules = [importlib.import_module(f"{__name__}.{info.name}") for info in pkgutil.iter_modules(__path__)]
-    found: list[Vocabulary] = [module.VOCABULARY for module in modules if hasattr(module, "VOCABULARY")]
-    return {v.domain: v for v in found}
+    domains: list[Vocabulary] = [module.VOCABULARY for module in modules if hasattr(module, "VOCABULARY")]
+    return {v.domain: v for v in domains}
 
 
 @cache
 def domain_fields() -> dict[str, Field]:
-    """Every domain's fields by their whole name."""
+    """Returns the fields of all domains by their full names."""
     return {f.name: f for v in vocabularies().values() for f in v.fields}
 
 
 def describe(fields: Mapping[str, Any], kind: str) -> str:
-    """A few words for any event, from its recorded fields; text from the trace comes through unescaped."""
+    """Describes any event in a few words. Strings from the trace are not escaped."""
     return summarize(fields, kind) or kind
 
 
@@ -50,14 +50,14 @@ def summarize(fields: Mapping[str, Any], kind: str) -> str:
 
 
 def _by_fields(fields: Mapping[str, Any]) -> str:
-    """What an event without a name did, as far as the fields of a domain say it: ``commits t7``."""
+    """Describes an unnamed event from the fields of its domain: ``commits t7``."""
     domains = dict.fromkeys(field.partition(".")[0] for field in fields if "." in field)
-    told = (vocabularies()[domain].describe("", fields) for domain in domains if domain in vocabularies())
-    return next(filter(None, (text.strip(", ") for text in told)), "")
+    descriptions = (vocabularies()[domain].describe("", fields) for domain in domains if domain in vocabularies())
+    return next(filter(None, (text.strip(", ") for text in descriptions)), "")
 
 
 def _exchange(fields: Mapping[str, Any], kind: str) -> str:
-    """``sends bank.transfer to n2, message 7``."""
+    """Describes a send or a receive: ``sends bank.transfer to n2, message 7``."""
     verb, way = ("sends", "to") if kind == "send" else ("receives", "from")
     name, peer, message = (fields.get(field) for field in ("name", "peer", "message"))
     number = "" if message is None else f"message {message}"
@@ -66,12 +66,12 @@ def _exchange(fields: Mapping[str, Any], kind: str) -> str:
 
 
 def _transaction(steps: list[dict[str, Any]], kind: str) -> str:
-    """``ok txn: read 1 from x, wrote 2 to y``."""
+    """Describes a transaction: ``ok txn: read 1 from x, wrote 2 to y``."""
     texts = [
         ["null" if step.get(part) is None else str(step[part]) for part in ("f", "key", "value")] for step in steps
     ]
-    told = [describe_step(f, key, value, answered=kind == "ok") for f, key, value in texts[:8]]
-    return f"{kind} txn: {', '.join(told)}{', …' * (len(steps) > 8)}"
+    descriptions = [describe_step(f, key, value, answered=kind == "ok") for f, key, value in texts[:8]]
+    return f"{kind} txn: {', '.join(descriptions)}{', …' * (len(steps) > 8)}"
 
 
 def _operation(fields: Mapping[str, Any], kind: str) -> str:

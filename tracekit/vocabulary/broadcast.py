@@ -1,6 +1,6 @@
 """Broadcast: messages that a process sends to all, and that each process delivers to its application.
 
-Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
+See Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from tracekit.vocabulary.domain import Vocabulary
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``delivers m1``."""
+    """Describes an event: ``delivers m1``."""
     verb = {"broadcast.broadcast": "broadcasts", "broadcast.deliver": "delivers"}.get(name)
     return f"{verb} {fields.get('broadcast.message', 'a message')}" if verb else name.removeprefix("broadcast.")
 

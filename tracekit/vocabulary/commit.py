@@ -1,8 +1,9 @@
-"""Atomic commitment (Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987,
-chapter 7): two-phase and three-phase commit, and whatever else decides on distributed transactions by votes.
+"""Atomic commitment: two-phase commit, three-phase commit, and any other protocol that decides transactions by votes.
 
-What a process does about a transaction, it records at the event that does it: its vote, that it is committable, its
-decision. A receive and what follows from it at once are one event.
+A process records its vote, that it is committable, and its decision at the event that makes the change. A receive and
+its immediate effects are one event.
+
+See Bernstein, Hadzilacos & Goodman 1987, "Concurrency Control and Recovery in Database Systems", chapter 7.
 """
 
 from __future__ import annotations
@@ -73,7 +74,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``votes yes on t7, holding k1, k2``, ``receives the decision commit from n1, commits t7``."""
+    """Describes an event: ``votes yes on t7, holding k1, k2``, ``receives the decision commit from n1, commits t7``."""
     what = _WHAT.get(name)
     words = [what(fields) if what else name.removeprefix("commit.").replace("_", " ")]
     txn = fields.get("commit.txn")
@@ -89,7 +90,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 
 def _done(fields: Mapping[str, Any], txn: Any) -> list[str]:
-    """What the process does about the transaction."""
+    """Describes what the process does about the transaction."""
     done = []
     vote, decision = fields.get("commit.vote"), fields.get("commit.decision")
     if vote:
@@ -107,8 +108,8 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 
 
 def _answer(fields: Mapping[str, Any]) -> str:
-    told = fields.get("commit.message_decision") or fields.get("commit.message_state")
-    return _sent(fields, f"the answer {told}" if told else "an answer")
+    content = fields.get("commit.message_decision") or fields.get("commit.message_state")
+    return _sent(fields, f"the answer {content}" if content else "an answer")
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {

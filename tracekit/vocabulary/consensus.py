@@ -31,7 +31,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``begins round 3 with 1``, ``reports 0 to n2, round 3``."""
+    """Describes an event: ``begins round 3 with 1``, ``reports 0 to n2, round 3``."""
     instance = fields.get("consensus.instance")
     where = "" if instance in (None, 1) else f", instance {instance}"
     value, number = fields.get("consensus.value", "?"), fields.get("consensus.round", "?")
@@ -45,9 +45,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return words[name] + where
     if "consensus.message_round" not in fields:
         return name.removeprefix("consensus.")
-    said = fields.get("consensus.message_value", "no majority")
-    what = {"coordinate": f"coordinator's {said}", "report": f"report of {said}", "propose": f"proposal: {said}",
-            "tell": f"decision {said}"}[name.removeprefix("consensus.")]  # fmt: skip
+    content = fields.get("consensus.message_value", "no majority")
+    what = {"coordinate": f"coordinator's {content}", "report": f"report of {content}", "propose": f"proposal: {content}",
+            "tell": f"decision {content}"}[name.removeprefix("consensus.")]  # fmt: skip
     way = "sends to" if fields.get("kind") == "send" else "hears from"
     return f"{way} {fields.get('peer', '?')}: {what}, round {fields['consensus.message_round']}{where}"
 

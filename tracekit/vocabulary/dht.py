@@ -1,6 +1,6 @@
-"""Distributed hash tables: nodes on a ring, keys that belong to them, and copies on hosts. So Chord, Dynamo, Cassandra.
+"""Distributed hash tables such as Chord, Dynamo and Cassandra: nodes on a ring, their keys, and replicas on hosts.
 
-A host is a process. It may have several nodes, each at a position of its own: virtual nodes, tokens.
+A host is a process. It may have several nodes (virtual nodes, or tokens), each at its own position.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``finds node 52 for position 40``, ``stores k7``."""
+    """Describes an event: ``finds node 52 for position 40``, ``stores k7``."""
     field = {key.removeprefix("dht."): value for key, value in fields.items()}
     if fields.get("kind") in ("send", "receive"):
         verb, way = ("sends", "to") if fields["kind"] == "send" else ("receives", "from")

@@ -12,12 +12,13 @@ from tracekit.trace.schema import Field
 
 @immutable_value
 class Phase:
-    """A number that all processes count up together, one of which may lead: what colours their lanes in pictures.
+    """A number that all processes advance together, such as a term. Diagrams colour each process's lane by it.
 
     Attributes
     ----------
-    number: the field that has it: ``raft.term``; word: what it is called: ``term``.
-    role, leader: the field, and its value, by which a process says that it leads.
+    number: the field that holds it, such as ``raft.term``.
+    word: its name in a sentence, such as ``term``.
+    role, leader: the field and the value by which a process says that it leads.
     """
 
     number: str
@@ -28,16 +29,16 @@ class Phase:
 
 @immutable_value
 class Vocabulary:
-    """One domain: its fields, its event names with their meaning, and how an event reads in a sentence.
+    """One domain's fields and event names, and how its events are described.
 
     Attributes
     ----------
     domain: the prefix of all its names, without the dot.
     fields: its columns.
-    events: event name -> meaning.
-    describe: a few words for an event of the domain, from its name and recorded fields: ``leads term 4``.
-    phase: what its processes count up together, if anything.
-    progress: the field that says how far a process has come in a log.
+    events: the meaning of each event name.
+    describe: describes an event in a few words, given its name and fields: ``leads term 4``.
+    phase: the number that its processes advance together, if any.
+    progress: the field that says how far a process has got in a log.
     """
 
     domain: str

@@ -1,4 +1,4 @@
-"""Faults: what somebody, or the simulator, did to the system. Their events have kind `fault`, at process `nemesis`."""
+"""Faults that a tester or the simulator injected. Their events have the kind `fault` and the process `nemesis`."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ VERBS = {"fault.kill-end": "restart", "fault.pause-end": "resume"}
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``partition: n1 n2 | n3``, ``slow n2``."""
+    """Describes an event: ``partition: n1 n2 | n3``, ``slow n2``."""
     words = VERBS.get(name) or name.removeprefix("fault.").replace("-", " ")
     if fields.get("fault.groups"):
         words += ": " + " | ".join(str(group) for group in fields["fault.groups"])

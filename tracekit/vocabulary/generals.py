@@ -1,6 +1,6 @@
 """Byzantine generals (Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982): orders, and who obeys them.
 
-Traitors are declared by the run or by events `fault.byzantine`.
+Traitors are declared by the run or by `fault.byzantine` events.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``tells n4: attack, heard from n3, who heard it from n1``."""
+    """Describes an event: ``tells n4: attack, heard from n3, who heard it from n1``."""
     order, battle = fields.get("generals.order", "?"), fields.get("generals.battle")
     where = "" if battle is None else f", battle {battle}"
     if name == "generals.order":

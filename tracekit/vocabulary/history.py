@@ -1,4 +1,4 @@
-"""Histories: the steps of transactions, and what a store says about its own order of changes."""
+"""Histories: the micro-operations of transactions, and a store's own numbering of its changes."""
 
 from __future__ import annotations
 
@@ -34,36 +34,40 @@ STEPS: Mapping[str, str] = {
     "cas": "compared and set {key}: {value}",
     "scan": "scanned {key} and found {value}",
 }
-"""What a transaction can do."""
+"""How each kind of micro-operation is described."""
 
 MICRO_OPERATIONS: Mapping[str, str] = {name: name for name in STEPS} | {
     "r": "read", "get": "read", "w": "write", "put": "write", "update": "write", "inc": "increment",
     "incr": "increment", "del": "delete", "range": "scan",
 }  # fmt: skip
-"""The names under which steps are recorded."""
+"""The names under which micro-operations are recorded."""
 
-LONGEST = 48
-"""Characters of a key or a value."""
+MAX_LENGTH = 48
+"""Longer keys and values are shortened."""
 
 
 def describe_step(f: str, key: str, value: str, answered: bool = True, beside: Sequence[str] = ()) -> str:
-    """``appended 3 to x``. value: as JSON; beside: elements or lists that a long list is compared with."""
+    """Describes a micro-operation: ``appended 3 to x``.
+
+    value: as JSON.
+    beside: the elements or lists that a long list is compared with, so that shortening keeps what matters.
+    """
     meaning = MICRO_OPERATIONS.get(f.lower().lstrip(":"), "")
-    key = "all keys" if (key, meaning) == ("null", "scan") else f"key {key}" if key.isdigit() else _short(key)
+    key = "all keys" if (key, meaning) == ("null", "scan") else f"key {key}" if key.isdigit() else _shorten(key)
     if meaning in ("read", "scan") and not answered:
         return f"{'read' if meaning == 'read' else 'scanned'} {key}"
-    value = _short(value, beside) if value != "null" else "1" if meaning == "increment" else "nil"
-    return STEPS.get(meaning, "{f} {key} {value}").format(f=_short(f), key=key, value=value)
+    value = _shorten(value, beside) if value != "null" else "1" if meaning == "increment" else "nil"
+    return STEPS.get(meaning, "{f} {key} {value}").format(f=_shorten(f), key=key, value=value)
 
 
-def _short(text: str, beside: Sequence[str] = ()) -> str:
-    """Of a long list: its beginning, its end, and the place where it has an element or differs from another list."""
+def _shorten(text: str, beside: Sequence[str] = ()) -> str:
+    """Shortens a value. A list keeps its ends, and the positions that match or differ from those in `beside`."""
     members = text[1:-1].split(",")
-    if len(text) > LONGEST and text.startswith("[") and max(map(len, members)) <= LONGEST:
+    if len(text) > MAX_LENGTH and text.startswith("[") and max(map(len, members)) <= MAX_LENGTH:
         matter = [place for place, member in enumerate(members) if member in beside][:2]
         for others in (other[1:-1].split(",") for other in beside if other.startswith("[")):
             matter += [place for place, member in enumerate(members[: len(others)]) if member != others[place]][:1]
         kept = {place + near for place in (0, *matter, len(members) - 2) for near in (-1, 0, 1)}
         shown = [member if place in kept else "…" for place, member in enumerate(members) if {place, place - 1} & kept]
         return f"[{','.join(shown)}]"
-    return text if len(text) <= LONGEST else f"{text[: LONGEST // 2]}…{text[-LONGEST // 3 :]}"
+    return text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"

@@ -1,4 +1,4 @@
-"""Hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014), at the events of any system."""
+"""Hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014), which any event may carry."""
 
 from __future__ import annotations
 

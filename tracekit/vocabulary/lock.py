@@ -1,12 +1,15 @@
-"""Locks: who asks, who is given a lock and for how long, who uses it, and which writes a resource takes.
+"""Locks: requests, grants and leases, the use of a lock, and the writes that a resource accepts.
 
-Three places may record, and each check says whose events it reads. Whoever decides (a lock service; in Lamport's
-algorithm each process for itself) records ``lock.grant``, ``lock.extend``, ``lock.release``, ``lock.expire``. Whoever
-holds a lock on lease records from when to when it takes the lock to be its own: ``lock.acquire``, ``lock.renew``,
-``lock.leave``, ``lock.lapse``. A resource that compares fencing tokens records ``lock.accept`` and ``lock.reject``.
+Three parties may record events, and each check says whose it reads:
 
-A lock is named by `lock.name` (absent: there is one lock only). A token stands for one grant: two grants of one lock
-with the same holder and token are one, told twice, as servers do after a failover; so are ends told twice.
+- The arbiter records ``lock.grant``, ``lock.extend``, ``lock.release`` and ``lock.expire``. It is a lock service, or in
+  Lamport's algorithm each process for itself.
+- The holder of a lease records when it believes that it has the lock: ``lock.acquire``, ``lock.renew``, ``lock.leave``
+  and ``lock.lapse``.
+- A resource that compares fencing tokens records ``lock.accept`` and ``lock.reject``.
+
+`lock.name` names the lock. Without it, there is only one. A token identifies a grant, so two grants of a lock with the
+same holder and token are one grant reported twice, as happens after a failover. The same goes for the end of a grant.
 """
 
 from __future__ import annotations
@@ -81,7 +84,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``grants l1 to c2, token 7``, ``refuses token 6``."""
+    """Describes an event: ``grants l1 to c2, token 7``, ``refuses token 6``."""
     words = [_WHAT.get(name, _plain)({**fields, "name": name})]
     if fields.get("message") is not None:
         words.append(f"message {fields['message']}")
@@ -92,12 +95,12 @@ def _plain(fields: Mapping[str, Any]) -> str:
     words = str(fields["name"]).removeprefix("lock.").replace("_", " ")
     if fields.get("kind") in ("send", "receive"):
         verb, way = ("sends", "to") if fields["kind"] == "send" else ("receives", "from")
-        return f"{verb} {words} {way} {fields.get('peer', '?')}{_told(fields)}"
-    return words + _of(fields)
+        return f"{verb} {words} {way} {fields.get('peer', '?')}{_message_content(fields)}"
+    return words + _subject(fields)
 
 
-def _told(fields: Mapping[str, Any]) -> str:
-    """What a message carries."""
+def _message_content(fields: Mapping[str, Any]) -> str:
+    """Describes what a message carries."""
     for name, words in (
         ("lock.message_timestamp", ", timestamp"), ("lock.message_token", ", token"), ("lock.message_epoch", ", epoch"),
     ):  # fmt: skip
@@ -106,8 +109,8 @@ def _told(fields: Mapping[str, Any]) -> str:
     return ""
 
 
-def _of(fields: Mapping[str, Any]) -> str:
-    """Which lock, mode, token or timestamp."""
+def _subject(fields: Mapping[str, Any]) -> str:
+    """Describes the lock, mode, token or timestamp."""
     words = f" {fields['lock.name']}" if fields.get("lock.name") is not None else ""
     words += f" ({fields['lock.mode']})" if fields.get("lock.mode") is not None else ""
     for name, what in (("lock.token", "token"), ("lock.timestamp", "timestamp"), ("lock.epoch", "epoch")):
@@ -121,38 +124,40 @@ def _lease(fields: Mapping[str, Any]) -> str:
     return f" for {length / 1e6:.6g} ms" if isinstance(length, int | float) else ""
 
 
-def _decided(verb: str, way: str) -> Callable[[Mapping[str, Any]], str]:
+def _decision(verb: str, way: str) -> Callable[[Mapping[str, Any]], str]:
     def words(fields: Mapping[str, Any]) -> str:
         holder = fields.get("lock.holder")
         lock = f" {fields['lock.name']}" if fields.get("lock.name") is not None else " the lock"
         who = "" if holder is None else f" {way} {holder}"
-        return f"{verb}{lock}{who}{_of({**fields, 'lock.name': None})}{_lease(fields)}"
+        return f"{verb}{lock}{who}{_subject({**fields, 'lock.name': None})}{_lease(fields)}"
 
     return words
 
 
-def _released(fields: Mapping[str, Any]) -> str:
+def _release(fields: Mapping[str, Any]) -> str:
     by, holder = fields.get("lock.by"), fields.get("lock.holder")
     asked = f", asked by {by}" if by is not None and by != holder else ""
-    return _decided("frees", "held by")(fields) + asked if holder is not None else f"releases{_of(fields)}"
+    return _decision("frees", "held by")(fields) + asked if holder is not None else f"releases{_subject(fields)}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
-    "lock.request": lambda f: _plain(f) if f.get("kind") in ("send", "receive") else f"requests{_of(f)}",
-    "lock.grant": lambda f: _decided("grants", "to")(f) if f.get("lock.holder") is not None else f"enters{_of(f)}",
-    "lock.keep": lambda f: _decided("leaves", "to")(f) if f.get("lock.holder") is not None else f"holds{_of(f)}",
-    "lock.extend": _decided("extends", "of"),
-    "lock.release": _released,
-    "lock.expire": lambda f: (
-        _decided("ends the lease on", "of")(f) if f.get("lock.holder") is not None else f"no longer holds{_of(f)}"
+    "lock.request": lambda f: _plain(f) if f.get("kind") in ("send", "receive") else f"requests{_subject(f)}",
+    "lock.grant": lambda f: (
+        _decision("grants", "to")(f) if f.get("lock.holder") is not None else f"enters{_subject(f)}"
     ),
-    "lock.refuse": _decided("refuses", "to"),
-    "lock.acquire": lambda f: f"holds{_of(f)}{_lease(f)}",
-    "lock.renew": lambda f: f"holds on to{_of(f)}{_lease(f)}",
-    "lock.leave": lambda f: f"gives back{_of(f)}",
-    "lock.lapse": lambda f: f"sees its lease run out{_of(f)}",
-    "lock.accept": lambda f: f"accepts a write{' for' if f.get('lock.name') is not None else ''}{_of(f)}",
-    "lock.reject": lambda f: f"refuses a write{_of(f)}",
+    "lock.keep": lambda f: _decision("leaves", "to")(f) if f.get("lock.holder") is not None else f"holds{_subject(f)}",
+    "lock.extend": _decision("extends", "of"),
+    "lock.release": _release,
+    "lock.expire": lambda f: (
+        _decision("ends the lease on", "of")(f) if f.get("lock.holder") is not None else f"no longer holds{_subject(f)}"
+    ),
+    "lock.refuse": _decision("refuses", "to"),
+    "lock.acquire": lambda f: f"holds{_subject(f)}{_lease(f)}",
+    "lock.renew": lambda f: f"holds on to{_subject(f)}{_lease(f)}",
+    "lock.leave": lambda f: f"gives back{_subject(f)}",
+    "lock.lapse": lambda f: f"sees its lease run out{_subject(f)}",
+    "lock.accept": lambda f: f"accepts a write{' for' if f.get('lock.name') is not None else ''}{_subject(f)}",
+    "lock.reject": lambda f: f"refuses a write{_subject(f)}",
     "lock.lead": lambda f: f"leads epoch {f.get('lock.epoch', '?')}",
     "lock.crash": lambda f: "crashes",
     "lock.restart": lambda f: "restarts",

@@ -1,6 +1,6 @@
-"""Partitions: append-only logs whose records are numbered by offsets, and the groups of consumers that share them.
+"""Partitions: append-only logs whose records are numbered by offsets, and the consumer groups that share them.
 
-Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing" (NetDB).
+See Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing" (NetDB).
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from tracekit.vocabulary.domain import Vocabulary
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``gets r7 from orders/0, offset 3``."""
+    """Describes an event: ``gets r7 from orders/0, offset 3``."""
     partition, offset = fields.get("partition.name", "a partition"), fields.get("partition.offset", "?")
     record = fields.get("partition.record", "a record")
     return {

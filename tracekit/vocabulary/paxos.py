@@ -1,8 +1,8 @@
-"""Paxos (Lamport, "Paxos Made Simple", 2001): proposals, promises, acceptances and what is learned.
+"""Paxos (Lamport, "Paxos Made Simple", 2001): proposals, promises, acceptances and learned values.
 
-One trace may hold many instances of consensus: independent ones, or the slots of a replicated machine. An acceptor's
-step carries its state *after* the event (`paxos.promised`, `paxos.accepted_ballot`, `paxos.accepted_value`); where a
-recorder knows messages only, the promise or acceptance that an acceptor sends stands for the step.
+A trace may hold many instances of consensus, either independent or the slots of a replicated state machine. An
+acceptor's event carries its state *after* the event (`paxos.promised`, `paxos.accepted_ballot`,
+`paxos.accepted_value`). If only messages are recorded, the promise or acceptance that it sends stands for its step.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``accepts 7 x from n1, instance 3``."""
+    """Describes an event: ``accepts 7 x from n1, instance 3``."""
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("paxos.").replace("_", " ")
     return words if fields.get("paxos.instance") is None else f"{words}, instance {fields['paxos.instance']}"

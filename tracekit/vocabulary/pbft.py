@@ -1,7 +1,7 @@
-"""PBFT (Castro & Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999) and its descendants: views, three phases,
-checkpoints.
+"""PBFT (Castro & Liskov, "Practical Byzantine Fault Tolerance", OSDI 1999) and its descendants.
 
-Byzantine replicas are declared by the run or by events `fault.byzantine`; the rules speak of all others.
+The events cover views, the three phases and checkpoints. Byzantine replicas are declared by the run or by
+`fault.byzantine` events, and the rules apply to all other replicas.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``sends commit to n2: write k1 4, view 0, sequence 5``."""
+    """Describes an event: ``sends commit to n2: write k1 4, view 0, sequence 5``."""
     what = _WHAT.get(name)
     return what(fields) if what else name.removeprefix("pbft.").replace("_", " ")
 

@@ -1,9 +1,8 @@
 """Raft (Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version, 2014).
 
-Every event at a Raft process may carry the process's state *after* the event (`raft.term`, `raft.role`, ...), and the
-change that the event made to its log (`raft.log_from`, `raft.entry_terms`, ...). So a receive, the state that it leads
-to and the log change that it makes are one event, and nothing can be seen half-made. A field that an event does not
-carry is unchanged or unrecorded.
+Any event of a Raft process may carry the process's state *after* the event (`raft.term`, `raft.role`, ...) and the
+change that it made to the log (`raft.log_from`, `raft.entry_terms`, ...). So a receive, the resulting state and the log
+change are one atomic event. A field that an event lacks is unchanged or unrecorded.
 """
 
 from __future__ import annotations
@@ -132,7 +131,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``leads term 4``, ``stores entry 2 of term 2 from n1``."""
+    """Describes an event: ``leads term 4``, ``stores entry 2 of term 2 from n1``."""
     what = _WHAT.get(name)
     words = [what(fields) if what else name.removeprefix("raft.").replace("_", " ")]
     if fields.get("raft.snapshot_index") is not None and name != "raft.take_snapshot":
@@ -146,7 +145,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 
 def _state(fields: Mapping[str, Any]) -> str:
-    """An event without a name, by what it records: ``is leader in term 2``."""
+    """Describes an unnamed event by the state that it records: ``is leader in term 2``."""
     role, term, vote = (fields.get(f"raft.{name}") for name in ("role", "term", "vote"))
     if term is None:
         return f"is {role}" if role else "records its state"
@@ -163,7 +162,7 @@ def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
 
 
 def _configuration(fields: Mapping[str, Any]) -> str:
-    """``n1 n2 n3``, or ``n1 n2 n3 jointly with n3 n4 n5``."""
+    """Describes a configuration: ``n1 n2 n3``, or ``n1 n2 n3 jointly with n3 n4 n5``."""
     recorded = [text for text in fields.get("raft.entry_configurations") or [] if text]
     return recorded[-1].replace(" / ", " jointly with ") if recorded else "other members"
 

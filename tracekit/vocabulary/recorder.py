@@ -1,4 +1,4 @@
-"""What the Recorder itself has to say about a process and its log."""
+"""The fields that the Recorder itself adds about a process and its log."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replicas: which updates were delivered to them, what state they were in, which of them answered a client."""
+"""Replicas: the updates delivered to them, their states, and which of them served a client."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``applies update 17``."""
+    """Describes an event: ``applies update 17``."""
     if name == "replica.deliver":
         return f"applies update {fields.get('replica.update', '?')}"
     if name == "replica.state":

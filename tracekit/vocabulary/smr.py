@@ -1,7 +1,7 @@
-"""Replicated state machines (Schneider 1990): commands applied in order to copies of one deterministic machine.
+"""Replicated state machines (Schneider 1990): commands applied in order to replicas of one deterministic machine.
 
-Any replicated log may carry these fields beside its own events (an apply of Raft, a slot of Multi-Paxos): an event with
-`smr.command` applies a command, whatever its name is.
+Any replicated log may add these fields to its own events, such as an apply in Raft or a slot in Multi-Paxos. An event
+with `smr.command` applies a command, whatever its name is.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``applies command 8: write k1 4 (c1 #2)``."""
+    """Describes an event: ``applies command 8: write k1 4 (c1 #2)``."""
     what = _WHAT.get(name)
     return what(fields) if what else name.removeprefix("smr.").replace("_", " ")
 

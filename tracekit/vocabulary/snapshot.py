@@ -63,7 +63,7 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``records its state, 80 of the total, snapshot 2``."""
+    """Describes an event: ``records its state, 80 of the total, snapshot 2``."""
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("snapshot.").replace("_", " ")
     return words if fields.get("snapshot.id") is None else f"{words}, snapshot {fields['snapshot.id']}"
@@ -82,8 +82,8 @@ def _record(fields: Mapping[str, Any]) -> str:
 
 def _channel(fields: Mapping[str, Any]) -> str:
     messages = fields.get("snapshot.messages")
-    found = "" if messages is None else f": {count(len(messages), 'message')}" if messages else ": empty"
-    return f"records the channel from {fields.get('snapshot.channel_from', '?')}{found}"
+    contents = "" if messages is None else f": {count(len(messages), 'message')}" if messages else ": empty"
+    return f"records the channel from {fields.get('snapshot.channel_from', '?')}{contents}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {

@@ -1,6 +1,6 @@
-"""Spans: what a process did from one moment to another for a request, as OpenTelemetry, Jaeger and Zipkin record it.
+"""Spans: the intervals in which a process worked on a request, as OpenTelemetry, Jaeger and Zipkin record them.
 
-Sigelman et al. 2010, "Dapper, a Large-Scale Distributed Systems Tracing Infrastructure".
+See Sigelman et al. 2010, "Dapper, a Large-Scale Distributed Systems Tracing Infrastructure".
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ BEGINS = {"client": "calls", "server": "handles", "producer": "sends", "consumer
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``calls GET /cart``, ``GET /cart failed after 12 ms``."""
+    """Describes an event: ``calls GET /cart``, ``GET /cart failed after 12 ms``."""
     what, peer = fields.get("span.name", "a span"), fields.get("peer")
     if name == "span.start":
         verb = BEGINS.get(str(fields.get("span.kind")), "begins")

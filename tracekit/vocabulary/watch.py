@@ -10,7 +10,7 @@ from tracekit.vocabulary.domain import Vocabulary
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``sees x change at revision 7``."""
+    """Describes an event: ``sees x change at revision 7``."""
     key, revision = fields.get("watch.key", "?"), fields.get("watch.revision")
     if name == "watch.create":
         keys = f"{key}*" if fields.get("watch.prefix") else key

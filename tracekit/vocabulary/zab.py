@@ -22,7 +22,7 @@ PHRASES = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """``logs 0x100000003: setData /a``."""
+    """Describes an event: ``logs 0x100000003: setData /a``."""
     if name not in PHRASES:
         return name.removeprefix("zab.")
     zxid = fields.get("zab.zxid")
