@@ -37,6 +37,7 @@ def test_in_the_header_of_json_lines(tmp_path: Path, entry: str, depth: int) -> 
 
 
 @pytest.mark.parametrize(("entry", "form"), [
+    ("run", '{"notes":%s}'),
     ("processes", "%s"), ("set_aside", '{"counts":{"x":1},"first":[{"place":"","reason":%s}]}'),
 ])  # fmt: skip
 def test_in_the_metadata_of_parquet(tmp_path: Path, entry: str, form: str, depth: int) -> None:

@@ -18,6 +18,7 @@ from tracekit.execution import Execution
 from tracekit.mappings.mapped import read_mapped
 from tracekit.registry import Format
 from tracekit.trace.assemble import UNKNOWN_KIND
+from tracekit.trace.join import join
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -488,3 +489,10 @@ def test_an_expression_that_would_search_for_ever_does_not(tmp_path: Path) -> No
 def test_commas_are_the_delimiter_if_they_give_the_columns(tmp_path: Path, log: str, columns: str) -> None:
     trace = read(tmp_path, log, f'[csv]\ncolumns = {columns}\n[event]\nprocess = "node"\nkind = "what"\n')
     assert trace.processes == ("a", "b")
+
+
+def test_joining_drops_the_index_together_with_its_assumption(tmp_path: Path) -> None:
+    mapping = '[event]\nprocess = "node"\nkind = { constant = "internal" }\n'
+    joined = join([read(tmp_path, json.dumps({"node": node}), mapping) for node in "ab"])
+    assert "index" not in joined
+    assert joined.inferred == ("each log counts its own events (index), which orders nothing between them",)

@@ -30,6 +30,7 @@ from tracekit.mappings.rows import Table, read_table
 from tracekit.mappings.templates import UNFITTED
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
+from tracekit.trace.join import index_from_line_order
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
 from tracekit.vocabulary import domain_fields
@@ -406,7 +407,7 @@ def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) ->
         inferred += conventions
     if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
         columns["index"] = Column(np.arange(len(rows)))
-        inferred += ("index: the order of the lines" + " (the mapping says: one recorder)" * mapping.one_recorder,)
+        inferred += (index_from_line_order("the mapping says: one recorder" if mapping.one_recorder else ""),)
     run = mapping.run
     if events.error_ns:
         run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})

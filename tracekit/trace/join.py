@@ -16,15 +16,13 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
 from tracekit.trace.vectors import reorder
-
-ABSENT = "not recorded here: events of "
-LATE = "not recorded here: the first events of "
 
 
 def as_log(trace: Trace) -> Trace:
@@ -38,9 +36,18 @@ def as_log(trace: Trace) -> Trace:
     late = [name for name, place in first.items() if place > 0 and name != NEMESIS]
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
     coverage.update((name, {"start": False, "end": False}) for name in absent)
-    notes = tuple(what + _list(names) for what, names in ((ABSENT, absent), (LATE, late)) if names)
+    notes = tuple(
+        Statement(Assumed.READER, f"not recorded here: {what} of {_list(names)}", about="coverage")
+        for what, names in (("events", absent), ("the first events", late))
+        if names
+    )
     coverage.update(trace.run.coverage)
     return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, *notes))
+
+
+def index_from_line_order(why: str = "") -> Statement:
+    """Says that a reader made up `index` from line order. `join` drops this statement together with the column."""
+    return Statement(Assumed.READER, "index: the order of the lines" + (f" ({why})" if why else ""), about="index")
 
 
 def join(traces: Sequence[Trace]) -> Trace:
@@ -88,10 +95,15 @@ def join(traces: Sequence[Trace]) -> Trace:
             complete=all(trace.complete for trace in traces),
             path=", ".join(Path(trace.path or "a trace").name for trace in traces),
             inferred=tuple(
-                dict.fromkeys(p for trace in traces for p in trace.inferred if not p.startswith((ABSENT, LATE)))
+                dict.fromkeys(p for trace in traces for p in trace.inferred if not _is_about(p, "coverage"))
             ),
         )
     )
+
+
+def _is_about(inferred: str, subject: str) -> bool:
+    """Whether a reader's inference concerns a subject that joining works out again."""
+    return isinstance(inferred, Statement) and inferred.facts.get("about") == subject
 
 
 def _refuse_spans(traces: Sequence[Trace]) -> None:
@@ -112,7 +124,7 @@ def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
         replace(
             trace,
             columns={name: column for name, column in trace.columns.items() if name != "index"},
-            inferred=(*(phrase for phrase in trace.inferred if not phrase.startswith("index:")), note),
+            inferred=(*(phrase for phrase in trace.inferred if not _is_about(phrase, "index")), note),
         )
         for trace in traces
     ]
@@ -274,7 +286,7 @@ def _history_is_unclaimed(traces: Sequence[Trace], claims: tuple[str, ...] | Non
 def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mapping[str, bool]]:
     """Merges coverage. A process that has events is described only by the logs that contain them."""
     coverage: dict[str, Mapping[str, bool]] = {}
-    inferred = [any(p.startswith((ABSENT, LATE)) for p in trace.inferred) for trace in traces]
+    inferred = [any(_is_about(p, "coverage") for p in trace.inferred) for trace in traces]
     for trace, guessed in zip(traces, inferred, strict=True):
         own = first_seqs(trace)
         for name, ends in trace.run.coverage.items():

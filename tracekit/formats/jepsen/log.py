@@ -17,6 +17,7 @@ from tracekit.formats.text import Rejects, coded, constant, first_line, offsets_
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
+from tracekit.trace.join import index_from_line_order
 from tracekit.trace.schema import NEMESIS, REQUIRED
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
 
@@ -66,7 +67,7 @@ def read(path: Path) -> list[Trace]:
     return [
         assemble(
             columns, at=str(path), path=str(path), set_aside=rejects.result(),
-            inferred=("index: the order of the lines",),
+            inferred=(index_from_line_order(),),
         )
     ]  # fmt: skip
 
