@@ -151,7 +151,7 @@ def test_dirt_costs_only_what_is_dirty(tmp_path: Path) -> None:
     assert trace.set_aside.count == 2 and trace.set_aside.first[0].place == "spans.json:2"
     whole = json.dumps(otlp([CALL[0], CALL[1]]), indent=1)
     cut = written(tmp_path, whole[: whole.rindex('"name"')])
-    assert events(cut) == ["shop (s1", "shop )s1"] and cut.set_aside.counts == {json_records.CUT: 1}
+    assert events(cut) == ["shop (s1", "shop )s1"] and cut.set_aside.counts == {json_records.TRUNCATED: 1}
 
 
 def test_attributes_are_columns_but_for_names_that_mean_something_else(tmp_path: Path) -> None:

@@ -39,6 +39,7 @@ def read(folder: Path, log: str, mapping: str) -> Trace:
     (r"a(?#comment)b", "ab", "ab"), (r"(?a)\w+", "né", "n"), (r"(?L)\w+", "né", "n"), (r"[\b]", "a\b", "\b"),
     (r"a\sb", "a\vb", "a\vb"), (r"\S+", "é\vb", "é"), (r"[\x80-\xff]+", "a→é", "→é"), (r"[[a]+", "b[a", "[a"),
     (r"\(?<a>", "<a>", "<a>"), (r"x{a<=1}", "x{a<=1}", "x{a<=1}"), (r"(?i)A(?-i:b)", "aBab", "ab"),
+    (r"\xe2\x86\x92(\w)", "a→b", "b"), (r"\xe9\xe9", "éé", "éé"),
     (r"[[:alpha:]]+", "1ab", "ab"), (r"\pL+", "1né", "né"), (r"\d\z", "1 2", "2"), (r"a(?i)b", "aB", "aB"),
 ])  # fmt: skip
 def test_re2_matches_what_it_can(pattern: str, text: str, expected: str) -> None:

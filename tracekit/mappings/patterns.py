@@ -16,6 +16,7 @@ import re
 import sys
 import time
 import warnings
+from contextlib import suppress
 from re import _constants as op  # type: ignore[attr-defined]
 from re import _parser  # type: ignore[attr-defined]  # the only way to learn how Python reads a pattern
 from typing import Any
@@ -37,7 +38,11 @@ MAX_UNROLLED = 100_000
 """The backtracking engine compiles ``x{n}`` to n copies of x. This bounds the size of the result."""
 
 _CLASS = r"\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\\n])*\]"
-_SYNTAX = re.compile(rf"\\.|(?P<set>{_CLASS})|(?P<named>\(\?<(?=[A-Za-z_]))|(?P<flags>\(\?[a-zL]+[-:)])", re.DOTALL)
+_SYNTAX = re.compile(
+    r"(?P<bytes>(?:\\x[89a-fA-F][0-9a-fA-F]){2,})|\\."
+    rf"|(?P<set>{_CLASS})|(?P<named>\(\?<(?=[A-Za-z_]))|(?P<flags>\(\?[a-zL]+[-:)])",
+    re.DOTALL,
+)
 _ESCAPE_CHARACTER = re.compile(r"\x1b|\\(?:x1[bB]|x\{0*1[bB]\}|u001[bB]|033)")
 _ANCHORS = {
     op.AT_BEGINNING: "^", op.AT_END: "$", op.AT_BEGINNING_STRING: r"\A", op.AT_BOUNDARY: r"\b",
@@ -133,11 +138,16 @@ def _has_posix_class(text: str) -> bool:
 
 
 def _parse(text: str) -> Any:
-    def for_python(token: re.Match[str]) -> str:
-        return "(?P<" if token["named"] else token[0].replace("L", "a") if token["flags"] else token[0]
-
     with warnings.catch_warnings(action="ignore"):  # about sets such as [[a], which a later Python may read differently
-        return _parser.parse(_SYNTAX.sub(for_python, text), re.MULTILINE | re.ASCII)
+        return _parser.parse(_SYNTAX.sub(_for_python, text), re.MULTILINE | re.ASCII)
+
+
+def _for_python(token: re.Match[str]) -> str:
+    """Rewrites the syntax of JavaScript's named groups, and of patterns that were written for UTF-8 bytes."""
+    if token["bytes"]:
+        with suppress(UnicodeDecodeError):
+            return bytes.fromhex(token[0].replace(r"\x", "")).decode()
+    return "(?P<" if token["named"] else token[0].replace("L", "a") if token["flags"] else token[0]
 
 
 def _for_re2(tree: Any, names: dict[int, str]) -> Expression | None:

@@ -46,8 +46,8 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     if "consensus.message_round" not in fields:
         return name.removeprefix("consensus.")
     content = fields.get("consensus.message_value", "no majority")
-    what = {"coordinate": f"coordinator's {content}", "report": f"report of {content}", "propose": f"proposal: {content}",
-            "tell": f"decision {content}"}[name.removeprefix("consensus.")]  # fmt: skip
+    labels = {"coordinate": "coordinator's", "report": "report of", "propose": "proposal:", "tell": "decision"}
+    what = f"{labels[name.removeprefix('consensus.')]} {content}"
     way = "sends to" if fields.get("kind") == "send" else "hears from"
     return f"{way} {fields.get('peer', '?')}: {what}, round {fields['consensus.message_round']}{where}"
 
