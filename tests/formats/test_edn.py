@@ -13,8 +13,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tracekit.base.nesting import MAX_DEPTH
 from tracekit.base.words import as_int
-from tracekit.formats.edn import MAX_DEPTH, EdnError, Keyword, Symbol, Tagged, parse, to_json
+from tracekit.formats.edn import EdnError, Keyword, Symbol, Tagged, parse, to_json
 from tracekit.formats.jepsen.json_columns import INTEGER, JsonColumn, Source
 from tracekit.kernels.engine import kernels
 

@@ -12,10 +12,8 @@ from decimal import Decimal, InvalidOperation
 from fractions import Fraction
 from typing import Any, NamedTuple
 
+from tracekit.base.nesting import MAX_DEPTH
 from tracekit.history.canonical import json_text
-
-MAX_DEPTH = 100
-"""Deeper nesting is refused. No real history has it, and walking the value would exhaust the stack."""
 
 
 class EdnError(ValueError):

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable
-from tracekit.formats.edn import MAX_DEPTH
+from tracekit.base.nesting import MAX_DEPTH, too_deep
 from tracekit.history.canonical import json_text
 from tracekit.trace.columns import Column, from_arrow, numbers_of
 
@@ -28,7 +28,6 @@ EXACT = 2**53
 """A float64 holds every integer below this exactly."""
 SAMPLE = 200
 _NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|[0-9][.eE]|NaN|Infinity")
-_BRACKETS = re.compile(r'[\[\]{}]|"(?:[^"\\]|\\.)*"')
 
 
 @immutable
@@ -211,17 +210,6 @@ def parse(text: str) -> Any:
 def number_or_text(text: str) -> Any:
     """Parses a plainly written number, and returns any other string unchanged: ``007`` and ``1e5`` may be names."""
     return parse(text) if re.fullmatch(r"-?(0|[1-9][0-9]{0,999})(\.[0-9]+)?", text) else text
-
-
-def too_deep(text: str) -> bool:
-    """Whether JSON is nested deeper than `MAX_DEPTH`, so that walking it could exhaust the stack."""
-    if text.count("[") + text.count("{") <= MAX_DEPTH:
-        return False
-    depth = deepest = 0
-    for bracket in _BRACKETS.findall(text):
-        depth += 1 if bracket in "[{" else -1 if bracket in "]}" else 0
-        deepest = max(deepest, depth)
-    return deepest > MAX_DEPTH
 
 
 def integers(texts: pa.Array) -> pa.Array | None:

@@ -19,7 +19,7 @@ from tracekit.inputs.samples import find_sample
 from tracekit.registry import formats
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet
 from tracekit.trace.repetitions import without_repetitions
-from tracekit.trace.trace import IGNORED, Trace
+from tracekit.trace.trace import SkipKind, Trace
 
 NATIVE = "parquet"
 
@@ -124,7 +124,7 @@ def _read_with_best_format(path: Path, formats: Sequence[str], progress: Progres
         except TracekitError as error:
             refused.append(f"{name}: {error.summary}")
         else:
-            aside = sum(n for trace in traces for why, n in trace.set_aside.counts.items() if why != IGNORED)
+            aside = sum(trace.set_aside.count - trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
             fields = sum(bool(column.present.any()) for trace in traces for column in trace.columns.values())
             readings.append((aside, -fields, len(readings), traces))
     if not readings:

@@ -15,10 +15,9 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.errors import TracekitError, nearest
-from tracekit.formats.edn import MAX_DEPTH
 from tracekit.formats.times import UNITS
-from tracekit.formats.values import too_deep
 from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
@@ -179,15 +178,11 @@ def load_mapping(path: Path) -> MappingFile:
 def parse_mapping(text: str, path: Path) -> MappingFile:
     """Parses a mapping's text. `path` is used in errors. Raises TracekitError like `load_mapping`."""
     try:
-        as_json = json.dumps(tomllib.loads(text), default=str)
+        as_json = json.dumps(parse_shallow(tomllib.loads, text), default=str)
+    except NestingError as error:
+        raise TracekitError("TK204", "the mapping is nested too deeply", at=str(path), found=str(error)) from None
     except ValueError as error:
         raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
-    except RecursionError:
-        as_json = None
-    if as_json is None or too_deep(as_json):
-        raise TracekitError(
-            "TK204", "the mapping is nested too deeply", at=str(path), want=f"at most {MAX_DEPTH} levels"
-        )
     return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from tracekit.base.field_order import rejects_old_order
-from tracekit.base.nesting import parse_shallow
+from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.errors import TracekitError
 
 
@@ -75,6 +75,8 @@ class Run:
         """
         try:
             raw = parse_shallow(json.loads, text)
+        except NestingError as error:
+            raise TracekitError("TK107", "the metadata is nested too deeply", at=at, found=str(error)) from None
         except ValueError as error:
             raise TracekitError(
                 "TK107", "the metadata entry tracekit.run is not JSON", at=at, found=str(error)

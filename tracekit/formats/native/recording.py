@@ -15,8 +15,8 @@ from typing import Any
 import numpy as np
 import orjson
 
+from tracekit.base.nesting import MAX_DEPTH, too_deep
 from tracekit.errors import TracekitError
-from tracekit.formats.edn import MAX_DEPTH
 from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
@@ -31,7 +31,6 @@ from tracekit.formats.text import (
     read_bytes,
     wrong_format,
 )
-from tracekit.formats.values import too_deep
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import as_log

@@ -23,19 +23,19 @@ def nested(levels, tmp_path, monkeypatch):
 def test_in_the_settings(nested):
     Path("tracekit.toml").write_text(f"assume.initial = {nested}")
     done = analyze("raft-healthy")
-    assert done.code == 2 and "TK340" in done.err and "nested more than 200 levels" in done.err
+    assert done.code == 2 and "TK340" in done.err and "nested more than 100 levels" in done.err
 
 
 def test_in_dotted_keys_of_the_settings(nested, levels):
     Path("tracekit.toml").write_text(f"assume.initial{'.a' * min(levels, 2000)} = 1")
     done = analyze("raft-healthy")
-    assert done.code == 2 and "nested more than 200 levels" in done.err
+    assert done.code == 2 and "nested more than 100 levels" in done.err
 
 
 def test_in_a_baseline(nested):
     Path("known.json").write_text(f'{{"schema": "tracekit.baseline/1", "accepted": [{nested}]}}')
     done = analyze("raft-healthy --baseline known.json")
-    assert done.code == 2 and "TK344" in done.err and "nested more than 200 levels" in done.err
+    assert done.code == 2 and "TK344" in done.err and "nested more than 100 levels" in done.err
 
 
 def test_in_the_run_of_a_parquet_file(nested):
@@ -43,4 +43,4 @@ def test_in_the_run_of_a_parquet_file(nested):
     metadata = table.schema.metadata | {b"tracekit.run": f'{{"initial": {nested}}}'}
     pq.write_table(table.replace_schema_metadata(metadata), "run.parquet")
     done = analyze("run.parquet")
-    assert done.code == 2 and "TK107" in done.err and "nested more than 200 levels" in done.err
+    assert done.code == 2 and "TK107" in done.err and "nested more than 100 levels" in done.err
