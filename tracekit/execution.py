@@ -11,7 +11,7 @@ from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.history.models.jepsen import workload_named
 from tracekit.history.models.model import Model
 from tracekit.history.operations import Operations, operations_of
-from tracekit.history.restating import restated
+from tracekit.history.restating import restate_workload
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, match
 from tracekit.order.program import ProgramOrder
@@ -103,7 +103,7 @@ class Execution:
 
     Parameters
     ----------
-    trace: the recorded events. Where the model names a workload of transactions, its calls are `restated` as such.
+    trace: the recorded events. If the model names a transactional workload, its calls are restated as transactions.
     options: what the caller set.
     """
 
@@ -111,7 +111,7 @@ class Execution:
         self.options = options or Options()
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
-        self.trace, self.workload = restated(trace, named), workload_named(named)
+        self.trace, self.workload = restate_workload(trace, named), workload_named(named)
         self._derived: dict[Callable[..., Any], Any] = {}
 
     @cached_property

@@ -1,4 +1,4 @@
-"""One text for each JSON value, however a recorder wrote it: ``1.10`` and ``1.1`` are one number, as are 1 and 1.0."""
+"""One canonical string for each JSON value, however a recorder wrote it: ``1.10`` equals ``1.1``, and 1 equals 1.0."""
 
 from __future__ import annotations
 
@@ -18,26 +18,26 @@ import pyarrow as pa
 from tracekit.trace.columns import Column, matching
 
 PLAIN = r'^("[\w .:/+-]*"|(0|-?[1-9]\d*)|true|false|null|\[((0|-?[1-9]\d*)(,(0|-?[1-9]\d*))*)?\])$'
-"""Texts of which one sees that they are canonical: text without escapes, whole numbers, lists of these."""
+"""Matches strings that are obviously canonical: strings without escapes, integers, and lists of integers."""
 
 EXACT = 2**53
-"""Up to here a fraction that is a whole number is that number and no other."""
+"""Below this, a float with an integer value represents exactly one integer."""
 
 
 def canonical(column: Column) -> Column:
-    """A column of JSON texts in which equal values have equal texts; a text that is no JSON stands for itself. O(n)."""
+    """Rewrites a column of JSON so that equal values have equal strings. Invalid JSON is left as it is. O(n)."""
     if column.texts is None:
         return column
     odd = np.flatnonzero(~matching(column.texts, PLAIN))
     if not len(odd):
         return column
     texts = column.texts.to_pylist()
-    written = {int(code): _rewritten(texts[code]) for code in odd}
+    written = {int(code): _rewrite(texts[code]) for code in odd}
     if all(texts[code] == text for code, text in written.items()):
         return column
     codes = {text: code for code, text in enumerate(texts) if code not in written}
     table = np.arange(len(texts) + 1, dtype=np.int32)
-    table[-1] = -1  # of rows without a value
+    table[-1] = -1  # Rows without a value keep the code -1.
     for code, text in written.items():
         table[code] = codes.setdefault(text, code)
         texts[code] = text
@@ -63,9 +63,9 @@ def _with_integers(value: Any) -> Any:
 
 
 def plain(value: Any) -> Any:
-    """A copy of a Python value that JSON can hold. Bytes become text, sets sorted lists, dataclasses objects.
+    """Converts a Python value to one that JSON can hold: bytes to strings, sets to sorted lists, dataclasses to dicts.
 
-    Raises TypeError for other objects: their `repr` need not be equal where they are equal.
+    Raises TypeError for other objects, because equal ones need not have the same `repr`.
     """
     if value is None or type(value) in (int, bool):
         return value
@@ -90,10 +90,10 @@ def plain(value: Any) -> Any:
     raise TypeError(f"a value of type {type(value).__name__} cannot be recorded")
 
 
-def _rewritten(text: str) -> str:
+def _rewrite(text: str) -> str:
     try:
         again = json_text(json.loads(text, parse_float=_number))
-        again.encode()  # half a character has no place in text
+        again.encode()  # This raises an error for a lone surrogate.
     except (ValueError, RecursionError):
         return text
     return again

@@ -1,4 +1,4 @@
-"""Histories as people write them down: one row for each operation, with its start and its end."""
+"""Builds a trace from a history that has one row per operation, with its start and end."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
 from tracekit.trace.assemble import assemble
@@ -22,22 +22,23 @@ Values: TypeAlias = "list[Any] | pa.Array"
 REQUIRED = ("client", "f", "start", "end")
 Outcome = Literal["ok", "fail", "info"]
 READS = ("read", "get", "dequeue", "deq", "receive", "consume", "drain", "peek", "pop", "top", "poll", "generate")
-"""Calls of the built-in models that have an answer and no argument."""
+"""Calls of the built-in models that have a result but no argument."""
 WRITES = ("write", "put", "append", "enqueue", "enq", "send", "publish", "ack", "nack", "push", "insert")
-"""Those that have an argument, and whose answer means nothing."""
+"""Calls that have an argument and whose result means nothing."""
 
 
 class Operation(NamedTuple):
-    """One call of a client. A plain tuple, or a dict with these keys, does as well.
+    """One call of a client. A plain tuple, or a dict with these keys, works too.
 
     Attributes
     ----------
-    client: who called.
-    f, key: what it did, to which object (None: there is only one); docs/models.md has the names.
-    value: what was written or read; of a cas ``(old, new)``; of a ``txn`` its steps.
-    start, end: by one clock: integers (nanoseconds), floats (seconds) or datetimes. End None: it was never answered.
-    outcome: ``fail``: it certainly had no effect; ``info``: nobody knows.
-    answer: for calls that have both an argument and an answer, such as ``contains``. Then `value` is the argument.
+    client: who made the call.
+    f, key: the function and the object; None if there is only one object. docs/models.md lists the functions.
+    value: the value written or read; ``(old, new)`` for a cas; the micro-operations for a ``txn``.
+    start, end: times on one clock, as integers (nanoseconds), floats (seconds) or datetimes. The end is None if the
+        call never returned.
+    outcome: ``fail`` if the call certainly had no effect, ``info`` if that is unknown.
+    answer: the result of a call that also has an argument, such as ``contains``. Then `value` is the argument.
     """
 
     client: str | int
@@ -51,7 +52,7 @@ class Operation(NamedTuple):
 
 
 def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
-    """Operations by field. Raises TracekitError TK321 for a row that is none."""
+    """Converts operations into columns. Raises TracekitError TK321 for a row that is not an operation."""
     operations = []
     optional: dict[str, Any] = {"key": None, "value": None}
     for number, row in enumerate(rows):
@@ -63,9 +64,9 @@ def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
 
 
 def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
-    """An invocation for each operation, and a completion if it ended; `op` is its row. O(n log n).
+    """A trace with an invocation for each operation, and a completion if it ended. `op` is its row. O(n log n).
 
-    columns: by the fields of `Operation`; the `REQUIRED` ones must be there.
+    columns: the fields of `Operation`, including at least the `REQUIRED` ones.
 
     Raises
     ------
@@ -84,8 +85,8 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
     refused = _among(f, ["cas"]) & _among(answer, ["false"]) & _among(outcome, ["ok"]) & ended
     outcome = pc.if_else(refused, "fail", outcome)
 
-    # Rows 0 to n are invocations, n to 2n completions. At one moment, an earlier operation ends before a later begins.
-    rank = np.argsort(order_by(start, ~ended, end))
+    # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation comes first.
+    rank = inverse_permutation(order_by(start, ~ended, end))
     time = np.concatenate([start, end])
     rows = order_by(time, np.tile(rank, 2))
     rows = rows[(rows < n) | (ended | _among(outcome, ["fail"]))[rows % n]]
@@ -103,13 +104,13 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
 
 
 def key_texts(keys: Values) -> pa.Array:
-    """Keys as a column. If not all are text, all become JSON, so that 1 and "1" remain two keys."""
+    """Converts keys to a column. Unless all are strings, all become JSON, so that 1 and "1" stay different."""
     texts = _texts(keys, json_text)
     return _texts(keys, str) if pc.all(pc.starts_with(texts, '"')).as_py() else texts
 
 
 def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, pa.Array]:
-    """Arguments and answers. Where the name of a call does not say which of them its value is, it is both."""
+    """Splits values into arguments and results. If a call's name does not say which one its value is, it is both."""
     apart = _among(f, f.filter(answer.is_valid()).unique().to_pylist())
     reads, nothing = _among(f, READS), pa.scalar(None, pa.string())
     only_argument = (apart & ~reads) | _among(f, [*WRITES, "add", "remove", "contains"])
@@ -118,7 +119,7 @@ def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, p
 
 
 def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
-    """Start and end in nanoseconds, and which operations ended; the end of the others is their start."""
+    """The starts and ends in nanoseconds, and which operations ended. The others get their start as their end."""
     try:
         start, end = (pa.array(v, from_pandas=True) if isinstance(v, list) else v for v in (starts, ends))
         _require(numbers_of(start.is_valid()), "the operation has no start")
@@ -127,35 +128,40 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
         ended = numbers_of(end.is_valid())
         first = start.to_numpy(zero_copy_only=False)
         last = end.drop_null().to_numpy(zero_copy_only=False) if ended.any() else first[:0]
-        moments = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
+        times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
     except (pa.ArrowException, TypeError, OverflowError):
         raise TracekitError(
             "TK321", "start and end are no times of one kind", found=f"{starts[0]!r} and {ends[0]!r} in operation 0",
             want="integers (nanoseconds), floats (seconds) or datetimes, in all operations",
         ) from None  # fmt: skip
-    begun, over = moments[: len(first)], moments[: len(first)].copy()
-    over[ended] = moments[len(first) :]
+    begun, over = times[: len(first)], times[: len(first)].copy()
+    over[ended] = times[len(first) :]
     _require(begun <= over, "the operation ends before it starts")
     return begun, over, ended
 
 
-def _nanoseconds(moments: Any, counted: bool) -> Int64:
-    """counted: the starts were integers. Then whole ends are too: pandas makes floats of them if one is missing."""
-    kind = moments.dtype.kind
+def _nanoseconds(times: Any, counted: bool) -> Int64:
+    """Converts times to nanoseconds.
+
+    counted: whether the starts were integers. Then integral ends are too, since pandas makes them floats if one is
+        null.
+    """
+    kind = times.dtype.kind
     if kind in "mM":
-        moments = moments.astype(f"{kind}8[ns]")
-    elif kind not in "iuf" or not (abs(moments) < 2**62).all():
+        times = times.astype(f"{kind}8[ns]")
+    elif kind not in "iuf" or not (abs(times) < 2**62).all():
         raise TypeError("no times")
-    elif kind == "f" and not (counted and (moments == moments.round()).all()):
+    elif kind == "f" and not (counted and (times == times.round()).all()):
         scale = 1e9
-        while abs(moments).max() * scale >= 2**62:  # no seconds, but milliseconds since 1970, or a smaller unit
+        # These are not seconds but milliseconds since 1970, or a smaller unit.
+        while abs(times).max() * scale >= 2**62:
             scale /= 1000
-        moments = (moments * scale).round()
-    return np.asarray(moments.astype(np.int64))
+        times = (times * scale).round()
+    return np.asarray(times.astype(np.int64))
 
 
 def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
-    """Every value but None as text. Of an Arrow column, each distinct value is written once."""
+    """Converts every value except None to a string. Each distinct value of an Arrow column is converted only once."""
     if not isinstance(values, list):
         if pa.types.is_integer(values.type) or pa.types.is_null(values.type):
             return values.cast(pa.string())

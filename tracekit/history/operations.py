@@ -1,4 +1,4 @@
-"""Operations: what clients invoked and what they were answered, built from invoke / ok / fail / info events."""
+"""Pairs the events invoke, ok, fail and info into the operations of a history."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
 BEGINNING = -(2**63) + 1
-"""Start of an operation whose invocation was not recorded: after the initial state, before everything recorded."""
+"""The start of an operation whose invocation is missing: after the initial state, but before every recorded event."""
 
 NEVER = 2**63 - 1
-"""End of an operation that stays open for ever."""
+"""The end of an operation that never completes."""
 
 
 class Outcome(IntEnum):
@@ -42,7 +42,7 @@ class Outcome(IntEnum):
 
 @immutable_value
 class Problem:
-    """Rows that do not fit into a history: how many, and the first few of them."""
+    """Rows that do not fit into a history: their number, and the first few."""
 
     count: int
     rows: tuple[int, ...]
@@ -81,21 +81,20 @@ _Times = tuple[TimeSource, Int64, Bool | None]
 
 @immutable
 class Operations:
-    """The history of a trace, one entry an operation, in the order of the first recorded row of each.
+    """The history of a trace. Operations are sorted by their first recorded row.
 
     Attributes
     ----------
-    process: int32, shape (m,): the client, an index into ``trace.processes``.
-    invoke, completion: int64, shape (m,): rows; -1 where there is none.
-    outcome: int8, shape (m,): `Outcome`; an operation without completion is INFO, open for ever.
-    f, key: what it does to which object, of the invocation, else of the completion; None where the trace has no such
-        column.
-    invoked, returned: the values of invocation and completion, both in the same codes; equal values have equal ones.
-    start, end: int64, shape (m,): moments of invocation and completion: one operation precedes another where its end is
-        strictly less than the other's start. `BEGINNING` without invocation, `NEVER` for INFO.
-    doubtful: shape (m,): operations that the problems below leave unclear: nothing is decided about their keys.
-    real_time: what start and end are.
-    problems: rows that do not fit, by what is wrong with them.
+    process: int32, shape (m,): the client, as an index into ``trace.processes``.
+    invoke, completion: int64, shape (m,): the rows, or -1 if missing.
+    outcome: int8, shape (m,): the `Outcome`. An operation without a completion is INFO.
+    f, key: the function and object, from the invocation or else the completion; None if the trace has no such column.
+    invoked, returned: the values of the invocation and the completion. Equal values have equal codes in both.
+    start, end: int64, shape (m,): the times. One operation precedes another if its end is strictly less than the
+        other's start. The start is `BEGINNING` without an invocation, and the end is `NEVER` for INFO.
+    doubtful: shape (m,): the operations that the `problems` leave unclear. Nothing is decided about their keys.
+    real_time: where the times come from.
+    problems: the rows that do not fit, by what is wrong with them.
     """
 
     process: NDArray[np.int32]
@@ -122,7 +121,7 @@ class Operations:
 
     @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:
-        """Shape (m,): a number for each operation's key, from 0 without gaps; and what it stands for, None: no key."""
+        """Shape (m,): a dense number for each operation's key; and each number's key, or None for a missing key."""
         return _keys(self.key, len(self))
 
 
@@ -146,18 +145,17 @@ def operations_of(
     order: Callable[[], HappensBefore] | None = None,
     skew_ns: int = 0,
 ) -> Operations:
-    """Joins invocations to completions: by process and `op` where op is recorded, else by program order. O(n log n).
+    """Pairs invocations with completions, by process and `op` if that is recorded, else by program order. O(n log n).
 
-    In program order a completion belongs to the invocation right before it at its process. A process that invokes again
-    while an operation is open leaves unclear whose the next completion is; its operations from there on are doubtful,
-    unless `op` tells them apart.
+    In program order, a completion belongs to the invocation right before it. If a process invokes again while an
+    operation is open, it is unclear which one completes next, so its operations are doubtful from there on.
 
     program, order: the trace's program order and happens-before, if the caller caches them.
     skew_ns: the caller's bound on how far the clients' clocks differ.
     """
     program = program or ProgramOrder.of(trace)
     rows = program.rows
-    ordered, start_of_group, with_op = _grouped(trace, rows[_of_clients(trace)[rows]])
+    ordered, start_of_group, with_op = _group_by_op(trace, rows[_client_rows(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
     previous_invoke = np.zeros(len(ordered), np.bool_)
     previous_invoke[1:] = is_invoke[:-1]
@@ -180,7 +178,7 @@ def operations_of(
     invoked, answered = is_invoke[places], np.append(answers[1:], False)[places]
     invoke = np.where(invoked, ordered[places], -1)
     completion = np.where(invoked & ~answered, -1, ordered[places + answered])
-    doubtful = _unclear(start_of_group, with_op, again, duplicate | first_answers)[places]
+    doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)[places]
     order = order or partial(_happens_before, trace, program)
     times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
     return _operations(trace, invoke, completion, doubtful, problems, times)
@@ -190,14 +188,14 @@ def _happens_before(trace: Trace, program: ProgramOrder) -> HappensBefore:
     return HappensBefore.of(trace, program, match(trace, program))
 
 
-def _of_clients(trace: Trace) -> Bool:
+def _client_rows(trace: Trace) -> Bool:
     client = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     nemesis = trace.process_code(NEMESIS)
     return client & (trace.process != nemesis) if nemesis >= 0 else client
 
 
-def _grouped(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
-    """Rows in program order, sorted by op within each process; where groups start; which rows have an op."""
+def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
+    """Sorts each process's rows by op. Also returns which rows start a group, and which have an op."""
     process, op = trace.process[rows], trace.get("op")
     with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
     number = np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
@@ -211,7 +209,7 @@ def _grouped(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
 
 
 def _same_call(trace: Trace, ordered: Int64) -> Bool:
-    """Whether each row names the same f and key as the row before it; what one of them leaves out does not count."""
+    """Whether each row has the same f and key as the previous row. A missing field matches anything."""
     same = np.ones(len(ordered), np.bool_)
     for name in ("f", "key"):
         column = trace.get(name)
@@ -221,8 +219,8 @@ def _same_call(trace: Trace, ordered: Int64) -> Bool:
     return same
 
 
-def _unclear(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
-    """With op, a group with a second row of a kind; without, a process's rows from its first overlap on."""
+def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
+    """The doubtful rows: an op with two invocations or completions, or, without op, all from an overlap on."""
     if not (again | duplicate).any():
         return again
     group = np.cumsum(first) - 1
@@ -251,10 +249,10 @@ def _operations(
     kind = trace.kind[completion]
     outcome[(completion >= 0) & (kind == Kind.OK)] = Outcome.OK
     outcome[(completion >= 0) & (kind == Kind.FAIL)] = Outcome.FAIL
-    real_time, moment, known = times
-    start = np.where(invoke >= 0, moment[invoke], BEGINNING)
+    real_time, time, known = times
+    start = np.where(invoke >= 0, time[invoke], BEGINNING)
     ended = (completion >= 0) & (outcome != Outcome.INFO)
-    end = np.where(ended, moment[completion], NEVER)
+    end = np.where(ended, time[completion], NEVER)
     if known is not None:
         lost = ((invoke >= 0) & ~known[invoke]) | (ended & ~known[completion])
         _note(problems, f"no {real_time.column} where other operations have one", row[lost])
@@ -273,8 +271,8 @@ def _operations(
         outcome=outcome,
         f=f,
         key=key,
-        invoked=None if value is None else _taken(value, invoke),
-        returned=None if value is None else _taken(value, completion),
+        invoked=None if value is None else _take(value, invoke),
+        returned=None if value is None else _take(value, completion),
         start=start,
         end=end,
         doubtful=doubtful | backwards,
@@ -283,31 +281,31 @@ def _operations(
     )
 
 
-def _taken(column: Column, rows: Int64) -> Column:
-    """The column at rows, absent at row -1."""
+def _take(column: Column, rows: Int64) -> Column:
+    """The column's values at some rows. Row -1 gives a missing value."""
     return Column(column.values[rows], column.has(rows) & (rows >= 0), column.texts)
 
 
 def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
-    """The column at the invocations, where it is absent there at the completions."""
+    """The column's value at each invocation, or at the completion if it is missing there."""
     first = (invoke >= 0) & column.has(invoke)
-    return _taken(column, np.where(first, invoke, completion))
+    return _take(column, np.where(first, invoke, completion))
 
 
 def overlapping(trace: Trace, operations: Operations) -> Bool:
-    """Shape (m,): operations invoked while an earlier one of their process was not answered. O(m log m).
+    """Shape (m,): the operations that were invoked while an earlier one of their process was open. O(m log m).
 
-    Sessions have no order then; linearizability does not mind.
+    Such a session has no order. That does not matter for linearizability.
     """
     process, completion = operations.process, operations.completion
     n = len(process)
     never = np.iinfo(np.int64).max
-    begun = trace.seq[operations.row]  # an answer stands for an invocation that nobody recorded
+    begun = trace.seq[operations.row]  # A completion stands in for a missing invocation.
     answered = np.where(completion >= 0, trace.seq[completion], never)
     order = order_by(process, begun) if n else np.empty(0, np.int64)
     p, b, a = process[order], begun[order], answered[order]
     overlaps = np.zeros(n, np.bool_)
-    # Any overlap at all shows between neighbours; only then is the latest answer so far worth the loop.
+    # Any overlap also shows between neighbours, so the loop visits only the processes where it does.
     neighbour = np.zeros(n, np.bool_)
     neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
     for code in unique(p[neighbour]):
@@ -318,33 +316,33 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
 
 
 def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
-    """Shape (m,): operations that by the clock began over `slack` before the end of an earlier one of their client.
+    """Shape (m,): operations that began more than `slack` before an earlier one of their client ended, by the clock.
 
-    Only of clients that, by program order, never have two open at once: clock and program order contradict each other
-    then. A slack of -1 finds those as well that the clock leaves unordered. O(m log m).
+    Only clients that never have two operations open in program order count, so the clock contradicts that order. A
+    slack of -1 also finds operations that the clock leaves unordered. O(m log m).
     """
     n = len(operations)
-    found = np.zeros(n, np.bool_)
+    early = np.zeros(n, np.bool_)
     order = order_by(operations.process, trace.seq[operations.row]) if n else np.empty(0, np.int64)
     process, start, end = operations.process[order], operations.start[order], operations.end[order]
     begun = np.where(start == BEGINNING, np.where(end == NEVER, BEGINNING, end), start)
-    over = np.where(end == NEVER, begun, np.maximum(begun, end))
-    # Any contradiction at all shows between neighbours; only then is the latest moment so far worth the loop.
-    clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < over[:-1] - min(slack, 0))])
+    finished = np.where(end == NEVER, begun, np.maximum(begun, end))
+    # Any contradiction also shows between neighbours, so the loop visits only the clients where it does.
+    clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))])
     if len(clients):
         clients = difference(clients, operations.process[overlapping(trace, operations)])
     for code in clients:
         low, high = np.searchsorted(process, [code, code + 1])
-        latest, own = np.maximum.accumulate(over[low:high])[:-1], begun[low + 1 : high]
-        found[order[low + 1 : high]] = (own < latest - slack) & (own != BEGINNING)
-    return found
+        latest, own = np.maximum.accumulate(finished[low:high])[:-1], begun[low + 1 : high]
+        early[order[low + 1 : high]] = (own < latest - slack) & (own != BEGINNING)
+    return early
 
 
 def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensBefore]) -> _Times:
     """Picks the column that orders the operations in real time. rows: one for each operation."""
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
     recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
-    whole = [(name, column) for name, column in recorded if column.present[_of_clients(trace)].all()]
+    whole = [(name, column) for name, column in recorded if column.present[_client_rows(trace)].all()]
     if not recorded:
         source = TimeSource(None, "file order (assumed: one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None

@@ -1,4 +1,4 @@
-"""The calls of a Jepsen workload as the transactions that its clients ran, for `tracekit.isolation` to judge."""
+"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for `tracekit.isolation`."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
 
-Steps = list[Any]
-"""Of one transaction, each ``[f, key, value]``."""
+MicroOpList = list[Any]
+"""The micro-operations of one transaction, each as ``[f, key, value]``."""
 
 
 class Call(NamedTuple):
-    """An operation. rows: its invocation and its completion, where recorded. answer: None unless it is ok."""
+    """An operation, with the `rows` of its recorded events. `answer` is None unless the outcome is ok."""
 
     rows: list[int]
     f: str
@@ -38,19 +38,19 @@ class Call(NamedTuple):
     answer: Any
 
 
-def restated(trace: Trace, model: str) -> Trace:
-    """The trace with the column `txn`; as it is, if it has one or the model is no workload of transactions. O(steps).
+def restate_workload(trace: Trace, model: str) -> Trace:
+    """Adds the column `txn` if the model is a transactional workload and the trace lacks it. O(steps).
 
     Raises
     ------
-    TracekitError: TK248 at the first call that is not the workload's; TK302 for an option that does not exist.
+    TracekitError: TK248 at the first call that does not belong to the workload; TK302 for an unknown option.
     """
     workload = workload_named(model)
     if workload is None:
         return trace
     of_transactions = workload.promises.startswith("isolation.")
     if "txn" in trace and not of_transactions:
-        raise _foreign(trace, int(trace.columns["txn"].present.argmax()), workload)
+        raise _foreign_call_error(trace, int(trace.columns["txn"].present.argmax()), workload)
     if "txn" in trace or not of_transactions:
         return trace
     initial = parse_model(model).initial or ""
@@ -64,11 +64,11 @@ def restated(trace: Trace, model: str) -> Trace:
     for call in calls:
         unread = call.f == "read" and call.outcome != Outcome.OK
         if not (workload.canonical(call.f) and (unread or fits(call))):
-            raise _foreign(trace, call.rows[-1], workload)
+            raise _foreign_call_error(trace, call.rows[-1], workload)
     return restate(trace, calls) if calls else trace
 
 
-def _foreign(trace: Trace, row: int, workload: Workload) -> TracekitError:
+def _foreign_call_error(trace: Trace, row: int, workload: Workload) -> TracekitError:
     call, hint = (
         trace.fields(row),
         "; for sequential consistency, --expect sequential" * (workload.name == "sequential"),
@@ -84,7 +84,7 @@ def _foreign(trace: Trace, row: int, workload: Workload) -> TracekitError:
 
 
 def _calls(trace: Trace) -> list[Call]:
-    """In the order in which they began."""
+    """The calls, sorted by start time."""
     operations, calls = operations_of(trace), []
     for at in order_by(operations.start).tolist():
         rows = [int(row) for row in (operations.invoke[at], operations.completion[at]) if row >= 0]
@@ -102,16 +102,16 @@ def _parsed(values: Column | None, row: int) -> Any:
         return value
 
 
-def _with_steps(trace: Trace, steps: Mapping[int, Steps]) -> Trace:
-    """steps: by row."""
+def _with_steps(trace: Trace, steps: Mapping[int, MicroOpList]) -> Trace:
+    """Makes transactions of some rows. steps: the micro-operations of each of those rows."""
     txn = from_values([[*map(micro_operation, steps[row])] if row in steps else None for row in range(len(trace))])
     f = from_values(["txn" if row in steps else None for row in range(len(trace))])
     others = {name: column for name, column in trace.columns.items() if name != "value"}
     return replace(trace, columns={**others, "f": f, "txn": txn})
 
 
-def _each(trace: Trace, calls: list[Call], steps: Callable[[Call], Steps]) -> Trace:
-    """One transaction for each call."""
+def _one_per_call(trace: Trace, calls: list[Call], steps: Callable[[Call], MicroOpList]) -> Trace:
+    """Makes one transaction of each call."""
     return _with_steps(trace, {row: made for call in calls for made in [steps(call)] for row in call.rows})
 
 
@@ -129,7 +129,7 @@ def _fits_long_fork(call: Call) -> bool:
 
 
 def _long_fork(trace: Trace, calls: list[Call]) -> Trace:
-    return _each(trace, calls, lambda call: (call.answer if call.f == "read" else call.argument) or [])
+    return _one_per_call(trace, calls, lambda call: (call.answer if call.f == "read" else call.argument) or [])
 
 
 def _fits_dirty_reads(call: Call) -> bool:
@@ -137,14 +137,14 @@ def _fits_dirty_reads(call: Call) -> bool:
 
 
 def _dirty_reads(trace: Trace, calls: list[Call]) -> Trace:
-    """A write sets every row of a table; only the reads tell how many it has."""
+    """A write sets every row of a table. Only the reads show how many rows there are."""
     rows = max([1, *(len(call.answer or ()) for call in calls if call.f == "read")])
 
-    def steps(call: Call) -> Steps:
+    def steps(call: Call) -> MicroOpList:
         f, values = ("r", call.answer or ()) if call.f == "read" else ("w", [call.argument] * rows)
         return [[f, f"row {row}", value] for row, value in enumerate(values)]
 
-    return _each(trace, calls, steps)
+    return _one_per_call(trace, calls, steps)
 
 
 def _fits_monotonic(call: Call) -> bool:
@@ -155,14 +155,14 @@ def _fits_monotonic(call: Call) -> bool:
 
 
 def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
-    """A key is a register, which shows the order of its increments; a counter, if one succeeded without its result."""
+    """Each key is a register, which shows the order of its increments, or a counter if a result is missing."""
     blind = {str(call.argument) for call in calls if call.f == "inc" and (call.answer == {} or initial is None)}
     open_ = [c for c in calls if c.f == "inc" and c.outcome == Outcome.INFO and str(c.argument) not in blind]
     unexplained = _unexplained(calls, initial or 0)
-    # Increments without an answer differ only in when they began: if any choice of them fits, the earliest do.
+    # Open increments differ only in their start, so if any choice of them fits, the earliest ones do.
     taken = {call.rows[0]: next(unexplained.get(str(call.argument), iter(())), None) for call in open_}
 
-    def steps(call: Call) -> Steps:
+    def steps(call: Call) -> MicroOpList:
         key, reads = str(call.argument), [["r", *seen] for seen in (call.answer or {}).items()]
         if call.f == "read":
             return reads
@@ -173,11 +173,13 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
         value = taken.get(call.rows[0])
         return [] if value is None else [["cas", key, [value - 1, value]]]
 
-    return _apart(_each(trace, calls, steps), [call for call in open_ if taken[call.rows[0]] is not None])
+    return _separate_processes(
+        _one_per_call(trace, calls, steps), [call for call in open_ if taken[call.rows[0]] is not None]
+    )
 
 
 def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
-    """By key, in rising order: the values that it must have had, and that no increment answered."""
+    """For each key, in ascending order, the values that it must have had but that no increment returned."""
     highest, answered = dict[str, int](), defaultdict[str, set[int]](set)
     for call in calls:
         for key, value in (call.answer or {}).items():
@@ -186,46 +188,51 @@ def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
     return {key: filterfalse(answered[key].__contains__, range(initial + 1, top + 1)) for key, top in highest.items()}
 
 
-def _apart(trace: Trace, calls: list[Call]) -> Trace:
-    """With a process for each of these increments: it stands for any other, so its client's order proves nothing."""
-    said = ("values that no increment answered: written by the earliest increments without an answer",) * bool(calls)
-    calls = [call for call in calls if trace.seq[call.rows[0]]]  # a client without events would count as not recorded
+def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
+    """Gives each of these increments its own process. It stands for any other, so its session order proves nothing."""
+    assumption = ("values that no increment answered: written by the earliest increments without an answer",) * bool(
+        calls
+    )
+    # A client left without events would count as unrecorded.
+    calls = [call for call in calls if trace.seq[call.rows[0]]]
     process, seq = trace.process.copy(), trace.seq.copy()
     for code, call in enumerate(calls, len(trace.processes)):
         process[call.rows], seq[call.rows] = code, np.arange(len(call.rows))
     names = tuple(trace.event(call.rows[0]).replace(":", ".inc") for call in calls)
-    return replace(trace, processes=trace.processes + names, process=process, seq=seq, inferred=trace.inferred + said)
+    return replace(
+        trace, processes=trace.processes + names, process=process, seq=seq, inferred=trace.inferred + assumption
+    )
 
 
 def _fits_sequential(call: Call) -> bool:
     match call.f, call.answer:
-        case "read", [key, found]:
-            return _is_name(key) and _is_list(found, lambda subkey: subkey is None or _is_name(subkey))
+        case "read", [key, subkeys]:
+            return _is_name(key) and _is_list(subkeys, lambda subkey: subkey is None or _is_name(subkey))
     return call.f == "write" and _is_name(call.argument)
 
 
 def _sequential(trace: Trace, calls: list[Call]) -> Trace:
-    """A call is a transaction for each subkey. When each of them began is not recorded, so invocations are left out.
+    """Makes one transaction per subkey of each call. Their start times are unknown, so invocations are dropped.
 
-    A write that is not ok stopped somewhere: it did insert the last subkey that anybody saw, and all before it.
+    A write that is not ok stopped partway. It inserted the last subkey that anybody saw, and all earlier ones.
     """
-    reads, seen = dict[int, Steps](), Counter[str]()
+    reads, seen = dict[int, MicroOpList](), Counter[str]()
     for call in calls:
         if call.f == "read" and call.answer:
-            key, found = str(call.answer[0]), list(enumerate(reversed(call.answer[1])))
-            reads[call.rows[-1]] = [["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in found[::-1]]
-            seen[key] = max([seen[key], *(n + 1 for n, subkey in found if subkey is not None)])
-    subkeys, steps = max([1, *map(len, reads.values())]), dict[int, Steps]()
+            key, listed = str(call.answer[0]), list(enumerate(reversed(call.answer[1])))
+            reads[call.rows[-1]] = [["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in listed[::-1]]
+            seen[key] = max([seen[key], *(n + 1 for n, subkey in listed if subkey is not None)])
+    subkeys, steps = max([1, *map(len, reads.values())]), dict[int, MicroOpList]()
     for call in calls:
         inserted = range(subkeys if call.outcome == Outcome.OK else seen[str(call.argument)])
         steps[call.rows[-1]] = [["w", f"{call.argument}_{n}", True] for n in inserted if call.f == "write"]
-    # A call that did nothing stays as an empty transaction: a client without events would count as not recorded.
+    # A call that did nothing stays as an empty transaction, because a client without events would count as unrecorded.
     txns = {row: [[step] for step in made] or [[]] for row, made in (steps | reads).items()}
-    return _one_by_one(trace, {call.rows[0]: [] for call in calls} | txns)
+    return _split_rows(trace, {call.rows[0]: [] for call in calls} | txns)
 
 
-def _one_by_one(trace: Trace, txns: Mapping[int, list[Steps]]) -> Trace:
-    """With some rows replaced by any number of committed transactions. Gaps in `seq` stay."""
+def _split_rows(trace: Trace, txns: Mapping[int, list[MicroOpList]]) -> Trace:
+    """Replaces some rows by any number of committed transactions, and keeps the gaps in `seq`."""
     order, gaps = order_by(trace.process, trace.seq), trace.seq.copy()
     gaps[order] -= file_order(trace.process[order], len(trace.processes))
     rows = [(row, steps) for row in order.tolist() for steps in txns.get(row, [None])]

@@ -1,15 +1,12 @@
-"""Sessions: the reads and writes of a history, client by client in program order, each read with the write it saw.
+"""Sessions: each client's reads and writes in program order, with the write that each read saw.
 
-The memory is a register a key: it is read, written, or both by a compare-and-set. What else a history has (append,
-values that nobody can read) leaves its keys unclear: reads there constrain nothing, and nothing is concluded from
-their absence. Leaving an operation or a reads-from edge out only loses constraints, so what is violated without it is
-violated.
+Each key is a register that is read, written, or both by a compare-and-set. Any other operation, such as an append or
+one with an unreadable value, makes its key *unclear*: reads of that key constrain nothing. Dropping an operation or a
+reads-from edge only removes constraints, so any violation that remains is real.
 
-Open writes
-    A write without an answer may take effect at any time after its invocation, or never. If no read saw its value, it
-    is left out: it may never have happened. If one did, it happened, and its client had invoked it after all that its
-    session did before: session order leads *into* it. But the client went on without an answer, so the write may
-    take effect after the session's next operations: session order does not lead *out* of it.
+A write without a response is *open*. It may take effect at any time after its invocation, or never. If no read saw its
+value, it is dropped. Otherwise it happened, and after everything that its session did before, so session order leads
+into it. But the client moved on without a response, so session order does not lead out of it.
 """
 
 from __future__ import annotations
@@ -23,44 +20,46 @@ from tracekit.history.operations import Operations, Outcome, overlapping
 from tracekit.trace.trace import Trace
 
 INITIAL = -1
-"""Source of a read of the initial value."""
+"""The source of a read of the initial value."""
 
 UNWRITTEN = -2
-"""Source of a read of a value that nobody wrote at its key."""
+"""The source of a read of a value that nobody wrote to its key."""
 
 AMBIGUOUS = -3
-"""Source of a read whose value several writes of the key wrote, or of a key that is unclear."""
+"""The source of a read whose value was written to its key several times, or whose key is unclear."""
 
 NONE = -4
-"""Source of a write."""
+"""The source of a write."""
 
 READS = frozenset({"read", "get"})
 
 MEMORIES = frozenset({"register", "cas-register", "kv"})
-"""Names of the models whose objects are such registers."""
+"""The models whose objects are such registers."""
 
 
 @immutable
 class Sessions:
-    """Reads that were answered and writes that may have happened, session after session in program order.
+    """The reads that completed and the writes that may have happened, sorted by session and program order.
+
+    An index into these arrays is called an *entry*.
 
     Attributes
     ----------
-    operation: int32, shape (n,): index into the `Operations`.
-    starts: int64, shape (k + 1,): session s has entries ``starts[s]:starts[s + 1]``.
-    process: int32, shape (k,): each session's client, an index into ``trace.processes``.
+    operation: int32, shape (n,): the index into the `Operations`.
+    starts: int64, shape (k + 1,): session s has the entries ``starts[s]:starts[s + 1]``.
+    process: int32, shape (k,): each session's client, as an index into ``trace.processes``.
     session, key: int32, shape (n,): the session, and the key in 0..len(names)-1.
-    place: int32, shape (n,): place in its session, from 0.
-    value: int64, shape (n,): code of the value read or written; 0 is the initial one. Codes mean nothing else.
-    write: shape (n,): whether it is a write.
-    source: int32, shape (n,): for a read the entry of the write that it reads from, else one of the codes above.
-    open: shape (n,): writes that were never answered.
-    names: what stands for each key: a value of the column `key`, None where it is absent.
-    unclear: operations that do something else than reading or writing, or nobody knows what.
-    unclear_keys: shape (len(names),): the keys of those, on which every read is `AMBIGUOUS`.
-    overlapping: operations invoked while their client had another one open: then sessions have no order.
-    initial: codes of the values that a read of the initial value may return: its own, and "" where the model says so.
-    unread: how many open writes were left out.
+    place: int32, shape (n,): the position in the session, from 0.
+    value: int64, shape (n,): the code of the value read or written. The initial value has code 0.
+    write: shape (n,): whether the entry is a write.
+    source: int32, shape (n,): the entry of the write that a read saw, or one of the codes above.
+    open: shape (n,): the writes that never completed.
+    names: for each key, its value in the column `key`, or None if that is absent.
+    unclear: the operations that are neither reads nor writes, or whose effect is unknown.
+    unclear_keys: shape (len(names),): their keys, on which every read is `AMBIGUOUS`.
+    overlapping: the operations invoked while their client had another one open. If any exist, sessions have no order.
+    initial: the codes that a read of the initial value may return, including that of "" if the model allows it.
+    unread: how many open writes were dropped.
     """
 
     operation: Int32
@@ -85,7 +84,7 @@ class Sessions:
 
     @property
     def count(self) -> int:
-        """How many sessions there are."""
+        """The number of sessions."""
         return len(self.process)
 
 
@@ -97,18 +96,18 @@ def sessions_of(
     began_late: bool = False,
     unread: Int64 | None = None,
 ) -> Sessions:
-    """The sessions of a history of registers. O(m log m) at worst, no loop over operations.
+    """Builds the sessions of a history of registers. O(m log m) at worst.
 
     Parameters
     ----------
-    actions: what the operations do. A compare-and-set that succeeded is a read, then a write.
-    initial: shape (keys,): codes of the values that the keys began with; None: nil.
-    began_late: the initial values are unknown: a read of what nobody wrote demands nothing.
-    unread: operations of which it does not count what they read.
+    actions: what the operations do. A successful compare-and-set becomes a read followed by a write.
+    initial: shape (keys,): the codes of the initial values; None if all are nil.
+    began_late: whether the initial values are unknown, so that a read of an unwritten value constrains nothing.
+    unread: operations whose reads are ignored.
     """
     a, (key_of, names) = actions, operations.keys
     answered = operations.outcome[a.operation] == Outcome.OK
-    assigns = (a.effect >= 0) & (a.effect != a.equals)  # a compare-and-set from 2 to 2 changes nothing
+    assigns = (a.effect >= 0) & (a.effect != a.equals)  # A compare-and-set from 2 to 2 changes nothing.
     guarded = assigns & (a.equals != ANY)
     known = ~operations.doubtful[a.operation] & (a.effect != COMPUTED)
     seen = known & answered & (a.equals != ANY)
@@ -127,7 +126,7 @@ def sessions_of(
         blank &= first == ABSENT
     is_open = write & ~answered[entry]
     left_out = is_open & ~_looked_for(key, value, write) if is_open.any() else is_open
-    # One that was never answered and whose value was read has happened, but what it found is not known.
+    # An open compare-and-set whose value was read has happened, but what it found is unknown.
     unclear = unique(np.concatenate([
         np.flatnonzero(operations.doubtful), actions.malformed, actions.lost, a.operation[a.effect == COMPUTED],
         order[is_open & ~left_out & guarded[entry]],
@@ -135,7 +134,7 @@ def sessions_of(
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:
-        unclear_keys[:] = True  # without a key it may be about any
+        unclear_keys[:] = True  # An operation without a key may affect any key.
     source = _sources(key, value, write, unclear_keys, blank)
     free = ~write & ((source == INITIAL) | (source == UNWRITTEN)) if began_late else np.zeros(len(order), np.bool_)
     entries = ~(left_out | free)
@@ -169,9 +168,9 @@ def sessions_of(
 
 
 def _in_program_order(trace: Trace, operations: Operations, of: Int64, part: Int64) -> tuple[Int64, Int64, Int32]:
-    """Parts of operations process after process, where each one's begin, and the processes."""
+    """Sorts parts of operations by process and program order. Also returns where each process begins, and its code."""
     process, row = operations.process[of], operations.row[of]
-    # Sixteen-bit keys sort by radix, several times faster.
+    # NumPy uses radix sort for 16-bit keys, which is several times faster.
     narrow = process.astype(np.uint16) if len(trace.processes) < 2**16 else process
     order = np.argsort(narrow, kind="stable")
     seq, ordered = trace.seq[row[order]], process[order]
@@ -183,15 +182,15 @@ def _in_program_order(trace: Trace, operations: Operations, of: Int64, part: Int
 
 
 def _sources(key: Int64, value: Int64, write: Bool, unclear_keys: Bool, blank: Bool) -> Int64:
-    """Entry of the write that each read reads from, or why there is none. O(n log n); O(n) for unique values.
+    """The source of each entry. O(n log n), or O(n) if values are unique.
 
-    blank: reads of "" that an absent key answers as well.
+    blank: the reads of "" that an absent key would also satisfy.
     """
     source = np.full(len(key), NONE, np.int64)
     reads, writes = np.flatnonzero(~write), np.flatnonzero(write)
     first, several = _writers(key, value, reads, writes)
     source[reads] = np.where(several, AMBIGUOUS, np.where(first >= 0, first, UNWRITTEN))
-    # Somebody may have written the initial value: then a read of it saw that or the initial one.
+    # If somebody wrote the initial value again, a read of it is ambiguous.
     initial = reads[(value[reads] == ABSENT) | blank[reads]]
     source[initial] = np.where(source[initial] == UNWRITTEN, INITIAL, AMBIGUOUS)
     source[reads[unclear_keys[key[reads]]]] = AMBIGUOUS
@@ -199,30 +198,30 @@ def _sources(key: Int64, value: Int64, write: Bool, unclear_keys: Bool, blank: B
 
 
 def _writers(key: Int64, value: Int64, reads: Int64, writes: Int64) -> tuple[Int64, Bool]:
-    """For each read a write of its value at its key, -1 where there is none, and whether there are several."""
+    """For each read, a write of its key and value or -1, and whether there are several."""
     if not len(writes) or not len(reads):
         return np.full(len(reads), -1, np.int64), np.zeros(len(reads), np.bool_)
     values = int(value.max()) + 1
     if values < 8 * len(key) + 1000:
         writer = np.full(values, -1, np.int64)
         writer[value[writes]] = writes
-        if bool((writer[value[writes]] == writes).all()):  # no value was written twice, at any key
-            found = writer[value[reads]]
-            found[(found >= 0) & (key[np.maximum(found, 0)] != key[reads])] = -1
-            return found, np.zeros(len(reads), np.bool_)
+        if bool((writer[value[writes]] == writes).all()):  # No value was written twice, to any key.
+            writer_of = writer[value[reads]]
+            writer_of[(writer_of >= 0) & (key[np.maximum(writer_of, 0)] != key[reads])] = -1
+            return writer_of, np.zeros(len(reads), np.bool_)
     code = key[writes] * values + value[writes]
     order = order_by(code)
     code, wanted = code[order], key[reads] * values + value[reads]
     low = np.searchsorted(code, wanted)
     at = np.minimum(low, len(code) - 1)
-    found = np.where(code[at] == wanted, writes[order[at]], -1)
+    writer_of = np.where(code[at] == wanted, writes[order[at]], -1)
     following = np.minimum(at + 1, len(code) - 1)
-    several = (found >= 0) & (following > at) & (code[following] == wanted)
-    return found, several
+    several = (writer_of >= 0) & (following > at) & (code[following] == wanted)
+    return writer_of, several
 
 
 def _looked_for(key: Int64, value: Int64, write: Bool) -> Bool:
-    """Which entries have a key and value that some read has."""
+    """Which entries have the same key and value as some read."""
     reads = np.flatnonzero(~write)
     looked = np.zeros(len(key), np.bool_)
     if not len(reads):

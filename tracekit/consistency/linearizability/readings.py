@@ -119,7 +119,7 @@ def _consumers(subhistories: Subhistories) -> int:
 def _judge_one_reading(subhistories: Subhistories, budget: Budget, began_late: bool) -> Judgement:
     choice = subhistories.history.choice
     if isinstance(subhistories.actions.values, States):
-        subhistories.actions.values.left = lambda: budget.left
+        subhistories.actions.values.seconds_left = lambda: budget.left
     if began_late:
         subhistories = with_unknown_initial_values(subhistories)
     subhistories = without_unobserved(subhistories)

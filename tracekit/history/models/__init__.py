@@ -1,8 +1,8 @@
-"""Sequential specifications: what an object would answer if operations came one at a time.
+"""Sequential specifications: what an object would return if operations came one at a time.
 
-Two shapes. Guarded assignments to one value (register, cas-register, kv: `assignments`) are judged in columns. Any
-other object is an initial state and a pure step function (`model`, `objects`, `user`). `actions_of` turns a history of
-either into integers, and one search serves both.
+There are two forms. Guarded assignments to one value (register, cas-register and kv, in `assignments`) are handled in
+columns. Any other object is an initial state and a pure step function (`model`, `objects`, `user`). `actions_of`
+encodes a history of either form as integers, so one search serves both.
 """
 
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls, Space
@@ -22,7 +22,7 @@ __all__ = [
 
 
 def actions_of(operations: Operations, choice: Choice) -> Actions:
-    """What every operation does, under a model. O(m log m), and a loop over the distinct calls."""
+    """What every operation does under a model. O(m log m), plus a loop over the distinct calls."""
     if choice.specification is not None:
         return calls_of(operations, choice.model, choice.specification)
     return assignments_of(

@@ -1,4 +1,4 @@
-"""What operations do, in integers: all that a search has to know of a history and its model."""
+"""The integer encoding of operations, which is all that a search needs to know about a history and its model."""
 
 from __future__ import annotations
 
@@ -10,26 +10,26 @@ from tracekit.base.immutable import immutable
 from tracekit.history.models.values import Values
 
 ANY = -1
-"""As a guard: every value fits. As an effect: the value stays."""
+"""As a guard, it accepts every value. As an effect, it leaves the value unchanged."""
 
 COMPUTED = -2
-"""As an effect: `Space.successors` says which value comes next."""
+"""As an effect, it means that `Space.successors` gives the next value."""
 
 UNANSWERED = -1
-"""As the code of an answer: nobody knows what it was."""
+"""The code of an unknown result."""
 
 
 class Space(Protocol):
-    """What the codes of states mean, and how calls lead from one to the next. Code 0 is the initial state."""
+    """Interprets state codes and computes their transitions. Code 0 is the initial state."""
 
     def __len__(self) -> int: ...
 
     def text(self, code: int) -> str:
-        """How a state reads in a sentence."""
+        """Describes a state for use in a sentence."""
         ...
 
     def successors(self, state: int, argument: int) -> Sequence[int]:
-        """The states possible after a call; none where it is refused."""
+        """The possible states after a call; none if the call is refused."""
         ...
 
     def refusal(self, state: int, argument: int) -> str:
@@ -39,13 +39,13 @@ class Space(Protocol):
 
 @immutable
 class Calls:
-    """Calls of a model with a step function, one entry an operation that has a part in the history.
+    """The calls of a model with a step function, one entry for each operation that matters.
 
     Attributes
     ----------
-    function: int64, shape (k,): index into `functions`.
-    given, answered: int64, shape (k,): codes of argument and answer in `values`; `ABSENT`: null; `UNANSWERED`.
-    functions: canonical names.
+    function: int64, shape (k,): an index into `functions`.
+    given, answered: int64, shape (k,): the argument and result as codes in `values`, `ABSENT` (null) or `UNANSWERED`.
+    functions: the canonical names of the functions.
     """
 
     function: Int64
@@ -57,22 +57,22 @@ class Calls:
 
 @immutable
 class Actions:
-    """What operations do to one object, in codes of its states; one entry an operation that has a part in the history.
+    """What operations do to an object, in state codes. There is one entry for each operation that matters.
 
     Attributes
     ----------
-    operation: int64, shape (k,): index into the `Operations`.
-    equals, or_equals: the value must be one of the two; both `ANY`: no demand. `or_equals` is used only with `equals`.
-    differs: the value must not be this one; `ANY`: no demand.
-    effect: the new value, `ANY` where it stays, `COMPUTED` where the space says it.
-    argument: what an append appends, or the number of the call, where the space has to be asked; else `ANY`.
-    start, end: moments of invocation and completion.
-    malformed: operations that the model does not have, or whose values do not fit it: they may have done anything.
-    lost: operations without a recorded invocation that changed the value to nobody knows what.
-    values: what the codes mean.
-    calls: of models with a step function, their calls; None: guarded assignments.
-    initial: code of the state in which every object began.
-    given: int64, shape (m,): of guarded assignments, the code of every operation's argument.
+    operation: int64, shape (k,): the index into the `Operations`.
+    equals, or_equals: the value must be one of these two, unless both are `ANY`. `or_equals` needs `equals`.
+    differs: the value must not be this one, unless it is `ANY`.
+    effect: the new value, `ANY` if it is unchanged, or `COMPUTED` if the space computes it.
+    argument: the appended value or the number of the call, if the space is needed; else `ANY`.
+    start, end: the times of the invocation and the completion.
+    malformed: operations that the model lacks or whose values do not fit it. They may have done anything.
+    lost: operations without a recorded invocation that wrote an unknown value.
+    values: the meaning of the codes.
+    calls: the calls of a model with a step function; None for guarded assignments.
+    initial: the code of every object's initial state.
+    given: int64, shape (m,): for guarded assignments, the code of every operation's argument.
     """
 
     operation: Int64

@@ -1,4 +1,4 @@
-"""An end for code that is not ours: a step function of a user's model may loop for ever."""
+"""A time limit for users' code, since a model's step function may loop forever."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from typing import Any
 
 
 class OutOfTime(BaseException):
-    """Raised out of code that took too long; no `Exception`, so that a handler in that code does not swallow it."""
+    """Interrupts code that took too long. It is not an `Exception`, so that the code's handlers do not swallow it."""
 
 
 @contextmanager
-def alarmed(seconds: float) -> Iterator[None]:
-    """Raises `OutOfTime` out of Python code in the body that is not done in time, even out of a loop without end.
+def time_limit(seconds: float) -> Iterator[None]:
+    """Raises `OutOfTime` inside the body if it does not finish in time, even from an infinite loop.
 
-    Only a signal can do that: outside of the main thread, and where there are no signals, nothing is raised.
+    This needs a signal, so it does nothing outside the main thread or on a system without signals.
     """
     if threading.current_thread() is not threading.main_thread() or not hasattr(signal, "setitimer"):
         yield
@@ -29,7 +29,7 @@ def alarmed(seconds: float) -> Iterator[None]:
             raise OutOfTime
 
     handler = signal.signal(signal.SIGALRM, ring)
-    # It rings again and again, for code that swallows whatever is raised.
+    # The timer repeats, in case the code swallows every exception.
     timer = signal.setitimer(signal.ITIMER_REAL, max(seconds, 1e-3), 0.1)
     try:
         yield

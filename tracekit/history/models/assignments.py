@@ -1,7 +1,7 @@
-"""Models of one value: an operation is a guarded assignment.
+"""Models of a single value, in which every operation is a guarded assignment.
 
-It may happen where the value fits its guard, and then leaves the value alone, replaces it, or appends to it. That is
-all that a search has to know of them, and `assignments_of` states it once, for whole columns.
+An operation may take effect if the value satisfies its guard. It then keeps the value, replaces it, or appends to it.
+`assignments_of` encodes this for whole columns at once.
 """
 
 from __future__ import annotations
@@ -46,14 +46,14 @@ ASSIGNMENTS = (
         values="as cas-register, at the key of the column `key`; append: text that goes behind the value",
     ),
 )
-"""Smallest first: where several cover a history they agree on it, and the first one is taken."""
+"""Smallest first. If several cover a history, they agree on it and the first is used."""
 
 FUNCTIONS = ("read", "write", "cas", "append")
 READ, WRITE, CAS, APPEND = range(4)
 
 
 def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
-    """int8, shape (m,): index into `FUNCTIONS` of each operation, -1 where the model has no such operation."""
+    """int8, shape (m,): each operation's index in `FUNCTIONS`, or -1 if the model has no such function."""
     column = operations.f
     if column is None or column.texts is None:
         return np.full(len(operations), -1, np.int8)
@@ -65,10 +65,11 @@ def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
 def assignments_of(
     operations: Operations, model: Model, *, fail_asserts: bool, nil_any: bool, initial: str | None = None
 ) -> Actions:
-    """Every operation as a guarded assignment. O(m), and a loop over the distinct arguments of `cas`.
+    """Encodes every operation as a guarded assignment. O(m), plus a loop over the distinct arguments of `cas`.
 
-    Left out, because they change nothing and demand nothing: operations that failed (but for a `cas` under
-    ``fail=asserts``: the value differed), reads without an answer, and reads of nil under ``nil=any``.
+    Operations that neither change nor constrain the value are dropped: reads without a response, reads of nil under
+    ``nil=any``, and failed operations. Under ``fail=asserts``, a failed `cas` stays and asserts that the value
+    differed.
     """
     function = functions_of(operations, model)
     outcome = operations.outcome
@@ -76,7 +77,7 @@ def assignments_of(
     n = len(operations)
     equals, differs, effect, argument = (np.full(n, ANY, np.int64) for _ in range(4))
     wrong = np.zeros(n, np.bool_)
-    # A completion names what was written as well, in most recorders; without an invocation it is all there is.
+    # Most recorders repeat the written value in the completion. Use that if the invocation is missing.
     written = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     lost = (operations.invoke < 0) & (written == ABSENT)
     read = (function == READ) & (outcome == Outcome.OK)
@@ -124,7 +125,7 @@ def _cas(
     columns: tuple[Int64, Int64, Int64],
     out: tuple[Int64, Int64, Int64],
 ) -> Bool:
-    """Fills in compare-and-set; returns those whose argument is no pair, or whose answer is neither it nor true."""
+    """Encodes the compare-and-sets. Returns those whose argument is not a pair, or whose result is invalid."""
     written, invoked, returned = columns
     equals, differs, effect = out
     wrong = np.zeros(len(cas), np.bool_)
@@ -139,7 +140,7 @@ def _cas(
     fits = (answer == ABSENT) | (answer == invoked[places]) | (answer == written[places]) | (answer == true)
     wrong[places] |= ok & ~fits
     failed = outcome[places] == Outcome.FAIL
-    # A failed cas whose argument is no pair demands nothing: -1 is ANY.
+    # A failed cas whose argument is not a pair constrains nothing, because -1 is ANY.
     equals[places] = np.where(failed, ANY, old)
     differs[places] = np.where(failed, old, ANY)
     effect[places] = np.where(failed, ANY, new)
@@ -147,7 +148,7 @@ def _cas(
 
 
 def _pair(values: Values, code: int) -> tuple[int, int]:
-    """The codes of old and new of a ``[old,new]``; (-1, -1) where it is none."""
+    """The two codes of an ``[old,new]`` pair; (-1, -1) if the value is not a pair."""
     if values.numbers is not None:
         return -1, -1
     try:

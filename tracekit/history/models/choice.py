@@ -1,4 +1,4 @@
-"""Which model a history is judged by: asked for, declared, or inferred from the calls that occur."""
+"""Chooses the model of a history: requested by the user, declared by the run, or inferred from the calls."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ from tracekit.history.operations import Operations, Outcome
 MODELS: Mapping[str, Model] = {
     model.name: model for model in (*ASSIGNMENTS, *OBJECTS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())
 }
-"""Every built-in model by name; of those that agree on a history the smallest comes first."""
+"""Every built-in model by name. Among those that agree on a history, the smallest comes first."""
 
 OPTIONS: Mapping[str, tuple[str, ...]] = {
     "fail": ("ignored", "asserts"),
     "nil": ("initial", "any"),
     "revision": ("hint", "asserts"),
 }
-"""What may stand behind the name of a model of guarded assignments, and the values; the first is the default."""
+"""The options of the models of guarded assignments, with their values. The first value is the default."""
 
 ASSERTING = {"fail": "asserts", "nil": "any", "revision": "asserts"}
-"""The value of each option that is not the default."""
+"""The non-default value of each option."""
 
 
 class Chosen(StrEnum):
@@ -56,13 +56,14 @@ class Chosen(StrEnum):
 
 @immutable_value
 class Choice:
-    """A model, with its options, and where the choice came from: ``declared``, ``inferred`` or ``asked for``.
+    """A model with its options, and how it was chosen.
 
     Attributes
     ----------
-    fail_asserts, nil_any, revision_asserts: only for guarded assignments.
-    settings: the model's own options, all of them: ``{"order": "max"}``.
-    initial: what every object held before the recording, as canonical JSON; ``any``: whatever fits; None: nobody said.
+    fail_asserts, nil_any, revision_asserts: the options of guarded assignments.
+    settings: all of the model's own options, such as ``{"order": "max"}``.
+    initial: every object's initial value as canonical JSON; ``any`` for whatever fits; None if undeclared.
+    workload: the Jepsen workload that stands for this model, if any.
     """
 
     model: Model
@@ -76,7 +77,7 @@ class Choice:
 
     @property
     def text(self) -> Statement:
-        """For the line of what a verdict rests on: ``model: kv, fail=asserts (declared)``."""
+        """The assumption that results list, such as ``model: kv, fail=asserts (declared)``."""
         chosen = {
             "fail=asserts": self.fail_asserts,
             "nil=any": self.nil_any,
@@ -91,27 +92,27 @@ class Choice:
 
     @property
     def filled(self) -> bool:
-        """Whether an object with a step function does not begin as it does where nobody says how."""
+        """Whether an object with a step function has a different initial state than its default."""
         if self.model.make is None or self.specification is None:
             return False
         return self.initial == "any" or self.specification.initial != self.model.make(self.settings).initial
 
     @cached_property
     def specification(self) -> Specification | None:
-        """Initial state and step function; None for guarded assignments."""
+        """The initial state and step function; None for guarded assignments."""
         if self.model.make is None:
             return None
         made = self.model.make(self.settings)
         if self.initial is None or self.model.begins is None:
             return made
-        if self.initial == "any":  # the first to look at the object tells what it is: nobody only observes
+        if self.initial == "any":  # The first observation determines the state, so no call is a pure observer.
             return replace(made, initial=made.anything, observers=frozenset())
         return replace(made, initial=self.model.begins(frozen(json.loads(self.initial))))
 
 
 @cache
 def models() -> Mapping[str, Model]:
-    """Every model by name: the built-in ones, then those of other packages, which are never inferred."""
+    """Every model by name: the built-in ones, then those of plugins, which are never inferred."""
 
     def adopt(name: str, offer: object) -> dict[str, Model]:
         return {name: model_of(offer, name, f"entry point [tracekit.models] {name}")}
@@ -120,12 +121,11 @@ def models() -> Mapping[str, Model]:
 
 
 def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.ASKED) -> Choice:
-    """``kv``, ``NAME:option=value,option=value``, or ``file.py:NAME``.
+    """Parses ``kv``, ``NAME:option=value,option=value`` or ``file.py:NAME``.
 
     Raises
     ------
-    TracekitError: TK302 for a model or an option that does not exist, with the nearest names; TK306 for a file that
-        gives no model.
+    TracekitError: TK302 for an unknown model or option, with the nearest names; TK306 if the file defines no model.
     """
     if isinstance(text, Model):
         return Choice(text, origin=origin)
@@ -181,7 +181,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
 
 
 def _initial(model: Model, value: str, at: str) -> str:
-    """``0``, ``[1,2]``, ``free``, ``nil`` or ``any``, as `Choice.initial` has it."""
+    """Converts ``0``, ``[1,2]``, ``free``, ``nil`` or ``any`` to the form of `Choice.initial`."""
     if value == "any":
         return value
     try:
@@ -209,14 +209,14 @@ def _spelled(value: str, values: tuple[str, ...]) -> str:
 
 
 def choose(operations: Operations, asked: str | Model | None, declared: str | None) -> Choice | None:
-    """The model that a history is judged by: asked for, else declared by the run, else inferred; None: not one fits.
+    """The requested model, else the declared one, else the inferred one; None if no single model fits.
 
-    Inferred is the one model whose calls cover the recorded ones. Of register, cas-register and kv the smallest is
-    taken: they agree on every history that several of them cover, but for an absent key, which kv lets read as "".
+    A model is inferred if it alone covers the recorded calls. Among register, cas-register and kv, the smallest is
+    used. They agree on every history that several of them cover, except that kv lets an absent key read as "".
 
     Raises
     ------
-    TracekitError: TK302 for a model that does not exist, TK306 for a file that gives none.
+    TracekitError: TK302 for an unknown model; TK306 if the file defines none.
     """
     if asked is not None:
         return parse_model(asked)
@@ -227,7 +227,7 @@ def choose(operations: Operations, asked: str | Model | None, declared: str | No
 
 
 def fitting_models(operations: Operations) -> list[str]:
-    """Names of the models that a history may be of, by its calls; of those that agree only the smallest."""
+    """The models that fit a history's calls. Of those that agree, only the smallest is listed."""
     recorded = recorded_functions(operations)
     keyed = operations.key is not None and bool(operations.key.present.any())
     fitting = [m for m in MODELS.values() if m.inferred and recorded and m.knows(recorded) and (m.keyed or not keyed)]
@@ -238,7 +238,7 @@ def fitting_models(operations: Operations) -> list[str]:
 
 
 def why_none(operations: Operations) -> tuple[Statement, str]:
-    """Why no one model fits the calls that were recorded, and the next step."""
+    """Why no single model fits the recorded calls, and what to do about it."""
     recorded, several = recorded_functions(operations), fitting_models(operations)
     if several:
         why = f"the operations fit several models: {listed(several)}"
@@ -250,7 +250,7 @@ def why_none(operations: Operations) -> tuple[Statement, str]:
 
 
 def _answers(operations: Operations, model: Model) -> bool:
-    """Whether all answers are of the kind that an object gives: a value that is appended to is text."""
+    """Whether all results have the type that the model returns. For example, appending needs strings."""
     f, (_, returned, values) = operations.f, coded(operations)
     assert f is not None and f.texts is not None, "calls were recorded"
     answers: Mapping[str, Fits] = {}
@@ -261,8 +261,8 @@ def _answers(operations: Operations, model: Model) -> bool:
     answered = (operations.outcome == Outcome.OK) & f.present
     for code, text in enumerate(f.texts.to_pylist()):
         fits = answers.get(model.canonical(text) or "")
-        told = unique(returned[answered & (f.values == code)]) if fits else ()
-        if fits and not all(fits(values.value(int(answer))) for answer in told):
+        results = unique(returned[answered & (f.values == code)]) if fits else ()
+        if fits and not all(fits(values.value(int(answer))) for answer in results):
             return False
     return True
 

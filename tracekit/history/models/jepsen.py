@@ -1,4 +1,4 @@
-"""Jepsen's workloads by name. None has a checker of its own: each is a model, and one check that has to hold."""
+"""Jepsen's workloads by name. None needs its own checker: each is a model plus one required check."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from tracekit.history.models.model import Model
 
 @dataclass(frozen=True)
 class Workload(Model):
-    """A name for a model with its options (`means`), and for the check that is required (`promises`)."""
+    """A name for a model with its options (`means`) and for the required check (`promises`)."""
 
     inferred: bool = False
     means: str = ""

@@ -1,4 +1,4 @@
-"""What a sequential specification is: a pure step function over states, or guarded assignments to one value."""
+"""Defines sequential specifications: a pure step function over states, or guarded assignments to one value."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from tracekit.history.models.values import shown
 
 
 class Unknown:
-    """An answer that nobody knows: the call was never answered. It equals every value.
+    """The result of a call that never returned. It compares equal to every value.
 
-    ``if answer != state: refuse`` therefore lets a call without an answer through. Where an answer does not follow from
-    the state by comparison, a step function asks ``answer is UNKNOWN``.
+    So ``if answer != state: refuse`` accepts such a call. A step function that does more with the result than compare
+    it should test ``answer is UNKNOWN``.
     """
 
     def __eq__(self, other: object) -> bool:
@@ -34,39 +34,39 @@ UNKNOWN: Final = Unknown()
 
 @dataclass(frozen=True)
 class Refused:
-    """What a step function returns where the object would have answered otherwise; the reason stands in the witness."""
+    """What a step function returns if the object would have responded differently. The witness shows the reason."""
 
     reason: str = ""
 
 
 Step = Callable[[Any, str, Any, Any], Any]
-"""``step(state, f, argument, answer)``: the next state; a list of those possible; or `Refused`."""
+"""``step(state, f, argument, answer)`` returns the next state, a list of possible states, or `Refused`."""
 
 
 Fits = Callable[[Any], bool]
-"""Whether a value is of the kind that a call has."""
+"""Tests whether a value has the right type for a call."""
 
 
 @dataclass(frozen=True)
 class Specification:
-    """An object of any shape.
+    """The behaviour of an arbitrary object.
 
     Attributes
     ----------
-    initial: its state before the first call. States are hashable, and equal where they behave equally.
-    step: pure; see `Step`.
-    observers: calls that never change the state. To name them costs nothing and saves a search most of its work.
-    argued: calls that mean nothing without their argument.
-    arguments, answers: by call, whether a value is one that it can have, where not every value is. What is none is not
-        refused: somebody recorded something else, and what it did is open.
-    describe: how a state reads in a sentence.
-    anything: the state of an object that began nobody knows how; then no call is an observer.
-    refusing: calls that say by failing what others say by an answer of null: there was nothing.
-    drained: calls that stand for several: one for each member of the answer, and one that found nothing.
-    beside: by a call, what others are called where it occurs.
-    foreign: written by somebody else: a step may never end, or change the state that it is given.
-    narrowed: from all that observers answered in a history, the same object with fewer states: those that none of these
-        answers tells apart are one.
+    initial: the state before the first call. States are hashable, and equal if they behave the same.
+    step: a pure function; see `Step`.
+    observers: the calls that never change the state. Naming them saves a search most of its work.
+    argued: the calls that mean nothing without their argument.
+    arguments, answers: for each call that restricts its values, a test of them. An operation that fails the test is not
+        refused. It is treated as malformed, with an unknown effect.
+    describe: describes a state for use in a sentence.
+    narrowed: given all results of the observers in a history, returns the same object with the states merged that none
+        of them distinguishes.
+    refusing: the calls whose failure means "empty", which others express by returning null.
+    drained: the calls that stand for several others: one per member of the result, and one that found nothing.
+    beside: for some calls, the renaming of other calls that applies if this one occurs in the history.
+    foreign: whether a user wrote it, so that a step may never end or may mutate its state.
+    anything: the state that represents an unknown initial state. With it, no call is an observer.
     """
 
     initial: Hashable
@@ -86,24 +86,24 @@ class Specification:
 
 @dataclass(frozen=True)
 class Model:
-    """A sequential specification by name.
+    """A named sequential specification.
 
     Attributes
     ----------
-    name: as in ``--model``.
-    functions: recorded names of the calls that it knows, each with its canonical name; None: it takes them as they are.
-    keyed: one object a key; else the history is about one object, and is not inferred where there are keys.
-    weaker: the model with the same calls that promises less: meant as well where nobody said which.
-    by_answer: one object for each answer.
-    empty_is_absent: an absent value also reads as "".
-    options: what may stand behind its name beside ``fail`` and ``nil``, and what each may be, the default first; ``1``
-        alone stands for any number from 1 on.
-    make: the specification under these options; None: its calls are guarded assignments to one value.
-    begins: the state that ``initial=VALUE`` stands for; it raises where the value is of another kind. None: there is no
-        such option.
-    valued: whether calls have values; else a history without the column `value` lacks nothing.
-    inferred: whether the calls alone are enough to tell that a history is of this model.
-    values: what arguments and answers are, for people.
+    name: as given to ``--model``.
+    functions: the canonical name for each recorded name of a call; None to accept every name as it is.
+    keyed: whether each key is a separate object. If not, the model is never inferred for a history with keys.
+    weaker: a model with the same calls and weaker guarantees, which may be meant if the user named neither.
+    by_answer: whether each result identifies a separate object.
+    empty_is_absent: whether an absent value also reads as "".
+    options: the allowed values of each option other than ``fail`` and ``nil``, with the default first. A lone ``1``
+        allows any positive integer.
+    make: builds the specification for given options; None if the calls are guarded assignments.
+    begins: converts the VALUE of ``initial=VALUE`` to a state, and raises an error if it has the wrong type. None if
+        the model has no such option.
+    inferred: whether the calls alone are enough to infer this model.
+    valued: whether calls have values. If not, a history needs no column `value`.
+    values: the description of arguments and results for users.
     """
 
     name: str
@@ -121,7 +121,7 @@ class Model:
     values: str = ""
 
     def canonical(self, recorded: str) -> str | None:
-        """What a call is called here; None: the model has no such call."""
+        """The model's name for a call; None if it has no such call."""
         return recorded if self.functions is None else self.functions.get(recorded)
 
     def knows(self, recorded: frozenset[str]) -> bool:

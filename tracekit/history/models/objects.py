@@ -1,6 +1,6 @@
-"""The built-in objects that are more than one value: counter, set, queue, stack, priority queue, locks, registers, log.
+"""The built-in models with a step function: counter, set, queue, stack, priority queue, locks, registers and log.
 
-Members of containers are compared as JSON values are: 1, true and 1.0 are three of them (`_member`).
+Members of containers are compared as JSON values, so 1, true and 1.0 are three different members (see `_member`).
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification
 from tracekit.history.models.values import Record, shown
 
 REST = "\0rest"
-"""In a state: what else may have been there when the recording began. No value of a trace is equal to it."""
+"""A marker in a state for the unknown initial contents. No value of a trace equals it."""
 
 
 def _member(value: Any) -> Any:
-    """The value so that only equal JSON values are equal: in Python, 1 equals true and 1.0."""
+    """Wraps a value so that only equal JSON values compare equal. In Python, 1 equals both true and 1.0."""
     if value is None or type(value) in (int, str):
         return value
     return value if value is UNKNOWN else (type(value).__name__, shown(value))
@@ -59,7 +59,7 @@ def _integer(value: Any) -> int:
 
 
 def _counter(state: int | None, f: str, argument: Any, answer: Any) -> Any:
-    """State None: nobody knows; the next read tells."""
+    """The state None means unknown, and the next read determines it."""
     if f == "read" and answer is not UNKNOWN and state in (None, answer):
         return answer
     if f == "read":
@@ -81,9 +81,9 @@ def _members(value: Any) -> frozenset[Any]:
 
 
 def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
-    """State: the members; a pair where nobody knows how the set began: those that are in it, and those that are not."""
+    """The state is the set of members. If the initial set is unknown, it is a pair: known present and known absent."""
     if isinstance(state, tuple):
-        return _part_of_a_set(state, f, argument, answer)
+        return _partly_known_set(state, f, argument, answer)
     if f == "read":
         if answer is UNKNOWN or (answer is None and not state):
             return state
@@ -96,23 +96,27 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
     there = member in state
     if f == "contains":
         return state if answer is UNKNOWN or answer is there else Refused(_where(member, there))
-    # Java's sets say whether they changed; Jepsen's clients repeat the argument, which says nothing.
+    # Java's sets return whether they changed. Jepsen's clients repeat the argument, which says nothing.
     if type(answer) is bool and type(argument) is not bool and answer is not ((f == "add") is not there):
         return Refused(_where(member, there))
     return state | {member} if f == "add" else state - {member}
 
 
-def _part_of_a_set(state: tuple[frozenset[Any], frozenset[Any]], f: str, argument: Any, answer: Any) -> Any:
+def _partly_known_set(state: tuple[frozenset[Any], frozenset[Any]], f: str, argument: Any, answer: Any) -> Any:
     there, gone = state
     if f == "read":
-        found = there if answer is UNKNOWN else _members(answer)
-        wrong = sorted((there - found) | (gone & found), key=str)
+        members = there if answer is UNKNOWN else _members(answer)
+        wrong = sorted((there - members) | (gone & members), key=str)
         return (
-            Refused(_where(wrong[0], wrong[0] in there)) if wrong else found if answer is not UNKNOWN else (there, gone)
+            Refused(_where(wrong[0], wrong[0] in there))
+            if wrong
+            else members
+            if answer is not UNKNOWN
+            else (there, gone)
         )
     member = _member(argument)
-    told = type(answer) is bool and (f == "contains" or type(argument) is not bool)
-    was = answer is not (f == "add") if told else None
+    informative = type(answer) is bool and (f == "contains" or type(argument) is not bool)
+    was = answer is not (f == "add") if informative else None
     if (was is True and member in gone) or (was is False and member in there):
         return Refused(_where(member, member in there))
     inside = was if f == "contains" else f == "add"
@@ -126,11 +130,11 @@ def _where(member: Any, there: bool) -> str:
 
 
 def _queue(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
-    """States are the members; `REST` stands for those of which nobody knows how many there were, or which."""
+    """The state is the tuple of members, with `REST` for any number of unknown initial ones."""
     if f == "enqueue":
         return (*state, _member(argument))
     if state[:1] == (REST,):
-        after = _queue(state[1:], f, argument, answer)  # there were none left
+        after = _queue(state[1:], f, argument, answer)  # Suppose that no initial members were left.
         gone = [] if isinstance(after, Refused) else after if isinstance(after, list) else [after]
         if answer is None:
             return gone or after
@@ -162,7 +166,7 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
     largest = options["order"] == "max"
 
     def step(state: tuple[int, ...], f: str, argument: Any, answer: Any) -> Any:
-        """States are sorted, so that the order of insertions leaves no trace."""
+        """States are sorted, so they do not depend on the order of insertion."""
         if f == "insert":
             place = bisect.bisect_left(state, argument)
             return (*state[:place], argument, *state[place:])
@@ -181,7 +185,7 @@ def _semaphore(options: Mapping[str, str]) -> Specification:
     permits = int(options.get("permits", "1"))
 
     def step(taken: int, f: str, argument: Any, answer: Any) -> Any:
-        """State: how many permits are taken. An answer of false says that there was none."""
+        """The state is the number of permits taken. A result of false means that none was free."""
         if f == "acquire":
             if answer is False:
                 return taken if taken == permits else Refused(f"{permits - taken} of {permits} permits were free")
@@ -202,7 +206,7 @@ def _held(permits: int) -> str:
 
 
 def _multi_register(state: Record, f: str, argument: Any, answer: Any) -> Any:
-    """With `REST` among the names, those that are not there hold nobody knows what; the next read tells."""
+    """If the state has the key `REST`, the registers that it lacks are unknown until they are read."""
     if f == "write":
         kept = {name: _member(value) for name, value in argument.items() if value is not None or REST in state}
         return Record({n: v for n, v in state.items() if n not in argument} | kept)
@@ -221,9 +225,10 @@ def _registers(value: Any) -> Record:
 
 
 def _log(answers: Iterable[Any]) -> Specification:
-    """States are the beginnings of lists that reads answered, and one for all others: no read tells those apart.
+    """The states are the prefixes of the lists that reads returned, plus one for all others.
 
-    Else n pairs of entries appended at once would leave 2^n logs, until somebody reads.
+    No read can tell those others apart. Keeping them separate would give 2^n states after n pairs of concurrent
+    appends.
     """
     nodes: dict[tuple[int, Any], int] = {}
     path: list[tuple[int, Any]] = [(-1, None)]
@@ -261,7 +266,7 @@ def _log(answers: Iterable[Any]) -> Specification:
 
 
 UNSEEN = -1
-"""The state of a log that is the beginning of no list that a read answered."""
+"""The state of a log that is not a prefix of any list that was read."""
 
 
 def _fixed(specification: Specification) -> Any:

@@ -1,4 +1,4 @@
-"""Models with a step function: calls as integers, and the states that they lead through, found as a search asks."""
+"""Encodes the calls of a model with a step function as integers, and discovers its states as a search needs them."""
 
 from __future__ import annotations
 
@@ -14,66 +14,67 @@ from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
-from tracekit.history.models.alarm import OutOfTime, alarmed
+from tracekit.history.models.alarm import OutOfTime, time_limit
 from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specification
-from tracekit.history.models.values import ABSENT, Values, coded, only_itself, shown, written
+from tracekit.history.models.values import ABSENT, Values, coded, compared_by_identity, shown, written
 from tracekit.history.operations import Operations, Outcome
 
 
 class States:
-    """The states of one kind of object, numbered as they are found; 0 is the initial one.
+    """The states of one kind of object, numbered in order of discovery. State 0 is the initial one.
 
     Parameters
     ----------
-    name: the model's.
-    calls: int64, shape (c, 3): function, argument and answer of each distinct call.
+    name: the model's name.
+    calls: int64, shape (c, 3): the function, argument and result of each distinct call.
 
     Attributes
     ----------
-    left: seconds that are left to code that is not ours; None: it is trusted to end. took: those that it has taken.
+    seconds_left: returns the seconds that a user's code may still take; None if it is trusted to end.
+    seconds_taken: the seconds that it has taken.
     """
 
-    left: Callable[[], float] | None = None
-    took = 0.0
+    seconds_left: Callable[[], float] | None = None
+    seconds_taken = 0.0
 
     def __init__(self, name: str, specification: Specification, functions: Sequence[str], values: Values, calls: Int64):
         self.name, self.specification, self.values = name, specification, values
         self.states: list[Hashable] = [specification.initial]
         self.codes: dict[Hashable, int] = {specification.initial: 0}
         self._known: dict[tuple[int, int], tuple[int, ...]] = {}
-        self.silent = self._silent(calls)
+        self.without_result = self._silent(calls)
         self._functions, self._calls = functions, calls
 
     def __len__(self) -> int:
         return len(self.states)
 
     def _call(self, argument: int) -> tuple[str, Hashable, Any]:
-        """Name, argument and answer of a call. There may be a million calls, of which nobody asks."""
+        """Decodes a call's name, argument and result. This is lazy, because most calls are never needed."""
         f, given, answer = self._calls[argument].tolist()
-        told = UNKNOWN if answer == UNANSWERED else self.values.value(answer)
-        return self._functions[f], self.values.value(given), told
+        result = UNKNOWN if answer == UNANSWERED else self.values.value(answer)
+        return self._functions[f], self.values.value(given), result
 
     @staticmethod
     def _silent(calls: Int64) -> Int64:
-        """Shape (c,): the number of each call as if unanswered. Calls are sorted, those without answer first."""
+        """Shape (c,): for each call, the same call without a result. Calls are sorted so that this one comes first."""
         new = np.ones(len(calls), np.bool_)
         new[1:] = (calls[1:, 0] != calls[:-1, 0]) | (calls[1:, 1] != calls[:-1, 1])
         return np.flatnonzero(new)[np.cumsum(new) - 1] if len(calls) else np.empty(0, np.int64)
 
     def text(self, code: int) -> str:
-        """How a state reads in a sentence."""
+        """Describes a state for use in a sentence."""
         try:
             return str(self.specification.describe(self.states[code]))
         except Exception as error:
-            raise self._broken(f"describe raises {type(error).__name__}: {error}", code, "") from error
+            raise self._model_error(f"describe raises {type(error).__name__}: {error}", code, "") from error
 
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
-        """The states possible after a call; none where it is refused.
+        """The possible states after a call; none if the call is refused.
 
         Raises
         ------
-        TracekitError: TK306 where the step function raises, or returns what is no state.
-        OutOfTime: a step function of a user's has not ended when no time is left.
+        TracekitError: TK306 if the step function raises an error or returns something that is not a state.
+        OutOfTime: if a user's step function is still running when the time is up.
         """
         known = self._known.get((state, argument))
         if known is not None:
@@ -82,16 +83,18 @@ class States:
         before = hash(self.states[state]) if foreign else 0
         result = self._step(state, argument)
         if foreign and hash(self.states[state]) != before:
-            raise self._broken("step changes the state that it is given, instead of returning a new one", state,
+            raise self._model_error("step changes the state that it is given, instead of returning a new one", state,
                                self.call_text(argument))  # fmt: skip
         if isinstance(result, Refused) or result is Refused:
             self._known[state, argument] = ()
             return ()
-        found = tuple(self._code(s, state, argument) for s in (result if isinstance(result, list) else [result]))
-        if self._functions[self._calls[argument, 0]] in self.specification.observers and set(found) - {state}:
-            raise self._broken("a call that it names as an observer changes the state", state, self.call_text(argument))
-        self._known[state, argument] = found
-        return found
+        codes = tuple(self._code(s, state, argument) for s in (result if isinstance(result, list) else [result]))
+        if self._functions[self._calls[argument, 0]] in self.specification.observers and set(codes) - {state}:
+            raise self._model_error(
+                "a call that it names as an observer changes the state", state, self.call_text(argument)
+            )
+        self._known[state, argument] = codes
+        return codes
 
     def refusal(self, state: int, argument: int) -> str:
         """Why a call is refused, in the model's own words."""
@@ -102,14 +105,17 @@ class States:
         return result.reason if isinstance(result, Refused) and result.reason else f"it was {self.text(state)}"
 
     def call_text(self, argument: int) -> str:
-        """A call as it reads in an error: ``enqueue(3) answered nil``."""
+        """Describes a call for an error message, as in ``enqueue(3) answered nil``."""
         f, given, answer = self._call(argument)
-        told = "not answered" if answer is UNKNOWN else f"answered {shown(answer)}"
-        return f"{f}({'' if given is None else shown(given)}) {told}"
+        result = "not answered" if answer is UNKNOWN else f"answered {shown(answer)}"
+        return f"{f}({'' if given is None else shown(given)}) {result}"
 
     def _step(self, state: int, argument: int) -> Any:
         foreign = self.specification.foreign
-        alarm, started = alarmed(self.left()) if self.left and foreign else nullcontext(), time.monotonic()
+        alarm, started = (
+            time_limit(self.seconds_left()) if self.seconds_left and foreign else nullcontext(),
+            time.monotonic(),
+        )
         try:
             with alarm:
                 return self.specification.step(self.states[state], *self._call(argument))
@@ -119,25 +125,25 @@ class States:
             ) from None
         except (Exception, SystemExit) as error:
             what = f"step raises {type(error).__name__}: {error}"
-            raise self._broken(what, state, self.call_text(argument)) from error
+            raise self._model_error(what, state, self.call_text(argument)) from error
         finally:
-            self.took += time.monotonic() - started if foreign else 0.0
+            self.seconds_taken += time.monotonic() - started if foreign else 0.0
 
     def _code(self, state: Hashable, before: int, argument: int) -> int:
         try:
             code = self.codes.get(state)
         except TypeError as error:
             what = f"step returns a {type(state).__name__}, which has no hash: states are tuples, frozensets, numbers"
-            raise self._broken(what, before, self.call_text(argument)) from error
+            raise self._model_error(what, before, self.call_text(argument)) from error
         if code is None:
-            if self.specification.foreign and only_itself(state):
+            if self.specification.foreign and compared_by_identity(state):
                 what = f"step returns a {type(state).__name__}, which equals only itself: give it __eq__ and __hash__"
-                raise self._broken(what, before, self.call_text(argument))
+                raise self._model_error(what, before, self.call_text(argument))
             code = self.codes[state] = len(self.states)
             self.states.append(state)
         return code
 
-    def _broken(self, summary: str, state: int, call: str) -> TracekitError:
+    def _model_error(self, summary: str, state: int, call: str) -> TracekitError:
         return TracekitError(
             "TK306", summary, at=f"model {self.name}", help="docs/models.md says what a step function returns",
             found=f"{call} in the state {written(self.states[state])}".strip(),
@@ -145,9 +151,9 @@ class States:
 
 
 def calls_of(operations: Operations, model: Model, specification: Specification) -> Actions:
-    """Every operation as a numbered call. O(m log m).
+    """Encodes every operation as a numbered call. O(m log m).
 
-    Left out, because they change nothing and demand nothing: operations that failed, and observers without an answer.
+    Failed operations and observers without a response are dropped, because they neither change nor constrain the state.
     """
     column, outcome = operations.f, operations.outcome
     n = len(operations)
@@ -159,7 +165,7 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     table = np.array([*(-1 if name is None else functions.index(name) for name in names), -1], np.int64)
     function = np.full(n, -1, np.int64) if column is None else table[np.where(column.present, column.values, -1)]
     invoked, returned, values = coded(operations)
-    # A completion names the argument as well, in most recorders; without an invocation it is all there is.
+    # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.refusing)
     outcome, returned = np.where(empty, Outcome.OK, outcome), np.where(empty, ABSENT, returned)
@@ -169,19 +175,21 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     wrong = happened & (function < 0)
     for name, fits in specification.arguments.items():
         asked = happened & ((given != ABSENT) | (operations.invoke >= 0)) & (function == _place(functions, name))
-        wrong |= _unfit(given, asked, fits, values)
+        wrong |= _has_wrong_type(given, asked, fits, values)
     for name, fits in specification.answers.items():
-        told = (outcome == Outcome.OK) & (function == _place(functions, name))
-        wrong |= _unfit(returned, told, fits, values)
+        returned_by = (outcome == Outcome.OK) & (function == _place(functions, name))
+        wrong |= _has_wrong_type(returned, returned_by, fits, values)
     lost = happened & (operations.invoke < 0) & (given == ABSENT) & ~wrong & (argued | (model.functions is None))
     kept = np.flatnonzero(happened & ~wrong & ~lost & ~(observer & (outcome == Outcome.INFO)))
     triples = np.stack([function, given, answered], axis=1)[kept]
     for whole, one in specification.drained.items():
-        kept, triples = _drained(kept, triples, (_place(functions, whole), _place(functions, one)), values)
+        kept, triples = _expand_drains(kept, triples, (_place(functions, whole), _place(functions, one)), values)
     distinct, number = _distinct(triples)
     if specification.narrowed is not None:
-        told = unique(answered[kept][observer[kept]])
-        specification = specification.narrowed(values.value(code) for code in told.tolist() if code != UNANSWERED)
+        returned_by = unique(answered[kept][observer[kept]])
+        specification = specification.narrowed(
+            values.value(code) for code in returned_by.tolist() if code != UNANSWERED
+        )
     anything = np.full(len(kept), ANY, np.int64)
     return Actions(
         operation=kept,
@@ -203,8 +211,8 @@ def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> ND
     return isin(function, [_place(functions, name) for name in some])
 
 
-def _drained(kept: Int64, triples: Int64, place: tuple[int, int], values: Values) -> tuple[Int64, Int64]:
-    """Calls that took out all that was left as one for each element, and one that found nothing."""
+def _expand_drains(kept: Int64, triples: Int64, place: tuple[int, int], values: Values) -> tuple[Int64, Int64]:
+    """Expands each drain into one call per element, followed by one that found nothing."""
     whole, single = (triples[:, 0] == place[0]) & (triples[:, 2] != UNANSWERED), []
     for operation, answer in zip(kept[whole].tolist(), triples[whole, 2].tolist(), strict=True):
         members: Any = values.value(answer) or ()
@@ -219,10 +227,10 @@ def _place(functions: Sequence[str], name: str) -> int:
     return functions.index(name) if name in functions else -2
 
 
-def _unfit(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values) -> NDArray[np.bool_]:
-    """Which of the chosen operations have a value that their call cannot have. A Python loop over distinct values."""
+def _has_wrong_type(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values) -> NDArray[np.bool_]:
+    """Which of the chosen operations have a value of the wrong type. It loops over the distinct values in Python."""
     wrong = np.zeros(len(codes), np.bool_)
-    # Where all values are whole numbers, of which there may be a million, only null can be another kind.
+    # If all values are integers, of which there may be a million, only null can have another type.
     numbers = values.numbers is not None and fits(1)
     distinct = np.array([ABSENT], np.int64) if numbers else unique(codes[chosen])
     bad = [code for code in distinct.tolist() if not fits(values.value(code))]
@@ -231,7 +239,7 @@ def _unfit(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values: Values) 
 
 
 def _distinct(triples: Int64) -> tuple[Int64, Int64]:
-    """The distinct calls, with one without answer for each function and argument, and the number of each call."""
+    """The distinct calls, including one without a result for each function and argument, and each call's number."""
     base = int(triples.max(initial=0)) + 2
     asked = (triples[:, 0] * base + triples[:, 1]) * base + 1
     codes, number = factorize(np.append(asked + triples[:, 2], unique(asked) + UNANSWERED))

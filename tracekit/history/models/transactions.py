@@ -1,11 +1,11 @@
-"""Stores with transactions. `tracekit.isolation` judges them; their models only carry what is known of the store."""
+"""Models of transactional stores. `tracekit.isolation` judges them, so they only carry options about the store."""
 
 from __future__ import annotations
 
 from tracekit.history.models.model import Model
 
 KEYS = {"keys": ("any", "sequential", "linearizable")}
-"""What may be assumed of the order of the writes to one key."""
+"""What the user may assume about the order of the writes to one key."""
 
 TRANSACTIONS = (
     Model(

@@ -10,7 +10,7 @@ from tracekit.base.plugins import describe_failure
 from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.models.model import Model, Specification
-from tracekit.history.models.values import only_itself, shown
+from tracekit.history.models.values import compared_by_identity, shown
 
 
 def load(text: str, at: str) -> Model:
@@ -46,7 +46,7 @@ def model_of(found: Any, text: str, at: str) -> Model:
         raise _broken(text, at, f"{name} has no {'step function' if hasattr(model, 'init') else 'init'}")
     if not isinstance(initial, Hashable) or not _hashable(initial):
         raise _broken(text, at, f"the initial state has no hash: {type(initial).__name__}; use tuples and frozensets")
-    if only_itself(initial):
+    if compared_by_identity(initial):
         what = f"the initial state is a {type(initial).__name__}, which equals only itself: give it __eq__ and __hash__"
         raise _broken(text, at, what)
     specification = Specification(

@@ -1,4 +1,4 @@
-"""Values of operations as small integers, and as Python values where a step function looks at them."""
+"""Encodes the values of operations as small integers, and decodes them for step functions."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from tracekit.history.operations import Operations
 from tracekit.trace.columns import Column
 
 ABSENT = 0
-"""Code of the value that nobody wrote: nil, null, an absent key."""
+"""The code of a missing value: nil, null, or an absent key."""
 
 
 class Record(dict[str, Any]):
-    """A JSON object that may be part of a state: it has a hash, and nobody may change it."""
+    """An immutable, hashable JSON object, which can be part of a state."""
 
     def __hash__(self) -> int:  # type: ignore[override]  # a dict has none, for it may change
         return hash(frozenset(self.items()))
@@ -33,7 +33,7 @@ class Record(dict[str, Any]):
 
 
 def decoded(text: str) -> Hashable:
-    """A value as Python has it: arrays as tuples, objects as `Record`; text that is no JSON as itself."""
+    """Parses JSON into a hashable value (see `frozen`). A string that is not JSON is returned as it is."""
     try:
         return frozen(json.loads(text))
     except (ValueError, RecursionError):
@@ -41,7 +41,7 @@ def decoded(text: str) -> Hashable:
 
 
 def frozen(value: Any) -> Hashable:
-    """A JSON value with tuples for lists and a `Record` for each object."""
+    """Converts lists to tuples and objects to `Record`, recursively."""
     if isinstance(value, list | tuple):
         return tuple(frozen(member) for member in value)
     if isinstance(value, dict):
@@ -49,14 +49,14 @@ def frozen(value: Any) -> Hashable:
     return value  # type: ignore[no-any-return]
 
 
-def only_itself(state: Any) -> bool:
-    """Whether a state is an object with attributes that is compared by identity: a step could change it unnoticed."""
+def compared_by_identity(state: Any) -> bool:
+    """Whether a state has attributes but is compared by identity, so that a step could change it unnoticed."""
     kind: Any = type(state)
     return kind.__hash__ is object.__hash__ and not isinstance(state, type) and bool(getattr(state, "__dict__", None))
 
 
 def shown(value: Any) -> str:
-    """How a value reads in a sentence: ``nil``, ``3``, ``"x"``, ``[1,2]``."""
+    """Formats a value for a sentence: ``nil``, ``3``, ``"x"`` or ``[1,2]``."""
     if value is None:
         return "nil"
     try:
@@ -66,7 +66,7 @@ def shown(value: Any) -> str:
 
 
 def written(value: Any) -> str:
-    """The value as Python writes it, but for numbers of which it refuses to write the digits."""
+    """The `repr` of a value, unless it is a number too long for Python to print."""
     try:
         return repr(value)
     except ValueError:
@@ -75,16 +75,16 @@ def written(value: Any) -> str:
 
 @immutable
 class Values:
-    """Values as small integers; `ABSENT` is the value that nobody wrote.
+    """A dictionary of values with small integer codes. `ABSENT` is the missing value.
 
     Attributes
     ----------
-    texts: canonical JSON text by code, ``null`` first; only that where values are numbers.
-    codes: the other way round; empty where values are numbers.
-    numbers: where values are numbers, the one of code c is ``numbers[c - 1]``.
-    demanded: where texts are appended to, the texts that some operation looks for, sorted; None: it may be any.
-    other: where values are numbers, the text of one more, which has the last code.
-    unseen: the code that stands for all texts that none of these begins with, once there is one.
+    texts: the canonical JSON of each code, starting with ``null``. If the values are numbers, it has only that.
+    codes: the inverse of `texts`; empty if the values are numbers.
+    numbers: if the values are numbers, code c stands for ``numbers[c - 1]``.
+    demanded: if strings are appended to, the sorted strings that some operation expects; None for any.
+    other: if the values are numbers, the JSON of one extra value, which has the last code.
+    unseen: once it is needed, the one code for all strings that are not a prefix of a demanded one.
     """
 
     texts: list[str]
@@ -98,7 +98,7 @@ class Values:
         return len(self.texts) if self.numbers is None else len(self.numbers) + 1 + (self.other is not None)
 
     def text(self, code: int) -> str:
-        """How a value reads: ``3``, ``"x"``, ``nil``."""
+        """Formats a value for a sentence: ``3``, ``"x"`` or ``nil``."""
         if code == ABSENT:
             return "nil"
         if self.numbers is None or (self.other is not None and code == len(self) - 1):
@@ -106,21 +106,21 @@ class Values:
         return str(self.numbers[code - 1])
 
     def value(self, code: int) -> Hashable:
-        """The value as Python has it, see `decoded`; None for `ABSENT`."""
+        """The Python value of a code (see `decoded`); None for `ABSENT`."""
         if code == ABSENT:
             return None
         return decoded(self.texts[code]) if self.numbers is None else int(self.numbers[code - 1])
 
     def code(self, text: str) -> int:
-        """The code of a canonical text, a new one where it is new."""
-        found = self.codes.get(text)
-        if found is None:
-            found = self.codes[text] = len(self.texts)
+        """The code of a canonical JSON string, which is added if it is new."""
+        code = self.codes.get(text)
+        if code is None:
+            code = self.codes[text] = len(self.texts)
             self.texts.append(text)
-        return found
+        return code
 
     def with_text(self, text: str) -> tuple[Values, int]:
-        """These values with one more, if it is new, and its code."""
+        """A dictionary that also has one more value, and the code of that value."""
         if text == "null":
             return self, ABSENT
         if self.numbers is None:
@@ -130,10 +130,10 @@ class Values:
         return (self, int(place[0]) + 1) if len(place) else (replace(self, other=text), len(self))
 
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
-        """The value after an append; none where the old value is no string.
+        """The value after an append; none if the old value is not a string.
 
-        A text with which nothing begins that anybody looks for stays so, however much is appended: all of them are one
-        value. Else n pairs of appends at once would leave 2^n texts, until somebody reads.
+        A string that is not a prefix of any expected one never becomes one, so all such strings share a code. Otherwise
+        n pairs of concurrent appends would give 2^n strings.
         """
         if state in self.unseen:
             return (state,)
@@ -150,16 +150,16 @@ class Values:
     def _unseen(self) -> int:
         if not self.unseen:
             self.unseen.append(len(self.texts))
-            self.texts.append("a text that no read answered")  # no value of a trace has this code
+            self.texts.append("a text that no read answered")  # No value of a trace has this code.
         return self.unseen[0]
 
     def demanding(self, codes: Iterable[int]) -> Values:
-        """The same values, of which operations look for these."""
+        """A copy that records which values the operations expect."""
         texts = sorted({orjson.loads(self.texts[code]) for code in codes if code > 0 and self.is_text(code)})
         return replace(self, demanded=texts)
 
     def refusal(self, state: int, argument: int) -> str:
-        """Why an append cannot happen at a value."""
+        """Why nothing can be appended to a value."""
         return f"{self.text(state)} is no string"
 
     def is_text(self, code: int) -> bool:
@@ -168,12 +168,12 @@ class Values:
             return False
         try:
             return isinstance(orjson.loads(self.texts[code]), str)
-        except ValueError:  # no JSON, which stands for itself
+        except ValueError:  # This is not JSON, so it is treated as an opaque value.
             return False
 
 
 def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
-    """Invoked and returned values as codes, and what the codes mean. O(m)."""
+    """The codes of the invoked and the returned values, and their dictionary. O(m)."""
     n = len(operations)
     invoked, returned = operations.invoked, operations.returned
     if invoked is None or returned is None:
@@ -181,7 +181,7 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
     if invoked.texts is not None:
         texts = ["null", *invoked.texts.to_pylist()]
         codes = {text: code for code, text in enumerate(texts) if code}
-        # A recorder may write null as text; it is the same as no value.
+        # A recorder may write the string null, which means the same as no value.
         null = codes.get("null", -1)
         codes["null"] = ABSENT
         first, second = (np.where(c.present, c.values + 1, ABSENT).astype(np.int64) for c in (invoked, returned))
@@ -195,7 +195,7 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
     present = np.concatenate([invoked.present, returned.present])
     used = both[present]
     if len(used) and int(used.min()) >= 0 and int(used.max()) < 4 * len(both):
-        # Small numbers are their own codes: sorting a million of them costs more than the rest of the check.
+        # Small numbers serve as their own codes, because sorting a million of them costs more than the whole check.
         numbers: Sequence[int] | Int64 = range(int(used.max()) + 1)
         codes = np.where(present, both + 1, ABSENT)
     else:

@@ -1,4 +1,4 @@
-"""What the usual workloads promise, and no more: a bag of jobs, ids that are given once, accounts with one total."""
+"""Models with just the guarantees of common workloads: a bag of jobs, unique ids, and accounts with a fixed total."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Members = tuple[Any, ...]
 
 
 def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> Any:
-    """States are what is in the bag, and what was received and not acknowledged yet; both sorted."""
+    """The state is two sorted tuples: the members in the bag, and those received but not yet acknowledged."""
     there, out = state
     if f == "enqueue":
         return _with(there, _member(argument)), out
@@ -23,16 +23,16 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
             return Refused(f"nobody had received {_text(member)}")
         return (there, _without(out, member)) if f == "ack" else (_with(there, member), _without(out, member))
     if answer is UNKNOWN:
-        return state if f == "peek" else [state, *(_taken(there, out, f, member) for member in dict.fromkeys(there))]
+        return state if f == "peek" else [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
     if answer is None:
         return state if not there else Refused(f"{_list(there)} {'was' if len(there) == 1 else 'were'} in it")
     member = _member(answer)
     if (f == "receive" and member in out) or (f == "peek" and member in there):
         return state
-    return _taken(there, out, f, member) if member in there else Refused(f"{_text(member)} was not in it")
+    return _take(there, out, f, member) if member in there else Refused(f"{_text(member)} was not in it")
 
 
-def _taken(there: Members, out: Members, f: str, member: Any) -> tuple[Members, Members]:
+def _take(there: Members, out: Members, f: str, member: Any) -> tuple[Members, Members]:
     return _without(there, member), _with(out, member) if f == "receive" else out
 
 
@@ -54,21 +54,21 @@ def _bags(options: Mapping[str, str]) -> Specification:
     )  # fmt: skip
 
 
-def _once(state: bool, f: str, argument: Any, answer: Any) -> Any:
-    """State of one id: whether it was given."""
+def _unique_id(state: bool, f: str, argument: Any, answer: Any) -> Any:
+    """The state of one id is whether it has been issued."""
     return Refused("it had been given before") if state else True
 
 
 def _balances(state: int | None, f: str, argument: Any, answer: Any) -> Any:
-    """State: what all accounts hold together; None before the first read."""
+    """The state is the total of all accounts, or None before the first read."""
     if f == "transfer" or answer is UNKNOWN:
         return state
     total = sum(answer.values())
     return total if state in (None, total) else Refused(f"the accounts held {state} together, not {total}")
 
 
-def _covered(state: int | None, f: str, argument: Any, answer: Any) -> Any:
-    """As `_balances`, and no balance is negative."""
+def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer: Any) -> Any:
+    """Like `_balances`, but no balance may be negative."""
     overdrawn = [] if f == "transfer" or answer is UNKNOWN else [name for name, held in answer.items() if held < 0]
     return (
         Refused(f"account {overdrawn[0]} may not be overdrawn") if overdrawn else _balances(state, f, argument, answer)
@@ -77,7 +77,9 @@ def _covered(state: int | None, f: str, argument: Any, answer: Any) -> Any:
 
 def _banks(options: Mapping[str, str]) -> Specification:
     return Specification(
-        None, _balances if options["overdraft"] == "allowed" else _covered, answers={"read": _accounts}
+        None,
+        _balances if options["overdraft"] == "allowed" else _balances_without_overdraft,
+        answers={"read": _accounts},
     )
 
 
@@ -103,7 +105,7 @@ WORKLOADS = (
         "unique-ids",
         "ids, each given once: generate",
         {"generate": "generate"},
-        make=lambda options: Specification(False, _once, answers={"generate": lambda value: value is not None}),
+        make=lambda options: Specification(False, _unique_id, answers={"generate": lambda value: value is not None}),
         by_answer=True,
         values="generate answers the id",
     ),

@@ -309,7 +309,7 @@ class Sweep:
 
         Returns the budget steps that this took.
         """
-        calls, took = len(self.known), getattr(self.subhistories.actions.values, "took", 0.0)
+        calls, took = len(self.known), getattr(self.subhistories.actions.values, "seconds_taken", 0.0)
         state, missing = int(self.progress[layout.STATE]), int(self.progress[layout.ARGUMENT])
         pending = self.work[: int(self.progress[layout.PENDING])]
         others = self.actions.take(pending, axis=0)[:, moves.EFFECT : moves.VALUE + 1].tolist()
@@ -329,7 +329,7 @@ class Sweep:
                 moves.remember(self.transitions, state, argument, nth, entry)
             self.entries += len(entries)
         seconds = (
-            getattr(self.subhistories.actions.values, "took", 0.0) - took
+            getattr(self.subhistories.actions.values, "seconds_taken", 0.0) - took
         )  # This is the time spent in the user's model.
         return STEPS_PER_CALL * (len(self.known) - calls) + int(seconds * STEPS)
 
