@@ -48,7 +48,7 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
     "push": ("pushes", "pushed", "onto"),
     "pop": ("pops", "popped", "from"),
     "insert": ("inserts", "inserted", "into"),
-    "poll": ("takes", "took", "from"),
+    "poll": ("takes", "seconds_taken", "from"),
     "peek": ("sees", "saw", "at the head of"),
     "add": ("adds", "added", "to"),
     "remove": ("removes", "removed", "from"),

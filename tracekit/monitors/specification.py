@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from typing import Any, ClassVar, NoReturn, Self, TypeVar
 
-from tracekit.history.models.values import Record, only_itself
+from tracekit.history.models.values import Record, compared_by_identity
 from tracekit.monitors.events import Event, Pattern
 
 Method = TypeVar("Method", bound=Callable[..., Any])
@@ -143,6 +143,6 @@ def _freeze(value: Any) -> Any:
         return _Map({key: _freeze(member) for key, member in value.items()})
     if isinstance(value, list):
         return tuple(map(_freeze, value))
-    if only_itself(value):
+    if compared_by_identity(value):
         raise TypeError(f"a {type(value).__name__} could change: make it a NamedTuple or a frozen dataclass")
     return frozenset(value) if isinstance(value, set) else value

@@ -14,7 +14,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Budget, Execution, Options
-from tracekit.history.models.alarm import OutOfTime, alarmed
+from tracekit.history.models.alarm import OutOfTime, time_limit
 from tracekit.monitors.events import Event, NotRecorded, Pattern, is_operation, partition, select
 from tracekit.monitors.explanation import describe_broken, describe_dead_end
 from tracekit.monitors.rules import Broken, Rule
@@ -79,7 +79,7 @@ def as_check(name: str, monitor: Monitor) -> Check:
             if not events:
                 return CheckResult(reasons=(Statement(Why.NOTHING_EXAMINED, _describe_no_match(execution, patterns)),))
             findings = _begin(execution, list(events))
-            with alarmed(seconds):
+            with time_limit(seconds):
                 if isinstance(monitor, Rule):
                     _apply(execution, monitor, list(events), findings)
                 else:

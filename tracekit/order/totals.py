@@ -17,7 +17,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
@@ -150,8 +150,7 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     order = order_by(np.concatenate([tails, heads]))
     starts = np.zeros(count + 1, np.int64)
     np.cumsum(np.bincount(np.concatenate([tails, heads]), minlength=count), out=starts[1:])
-    place = np.empty(len(order), np.int64)
-    place[order] = np.arange(len(order))
+    place = inverse_permutation(order)
     heads, twin = np.concatenate([heads, tails])[order], place[(order + len(arcs)) % max(len(order), 1)]
     room = np.where(order < len(arcs), UNBOUNDED, 0)
     level = np.empty(count, np.int64)

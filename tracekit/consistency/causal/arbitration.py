@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, inverse_permutation, order_by
 from tracekit.consistency.causal.order import MAX_BYTES, Chains, chains_of, lists
 from tracekit.execution import Execution
 
@@ -24,8 +24,7 @@ def find_arbitration(execution: Execution) -> Int64 | None:
     if order is None:
         return None
     n, nodes = len(order), chains.nodes
-    position = np.empty(n, np.int32)
-    position[order] = np.arange(n)
+    position = inverse_permutation(order).astype(np.int32)
     # The clock of a write is kept until its last read.
     read, extra = chains.read_from, chains.branches
     foreign = nodes[read.start, 0] != nodes[read.end, 0]

@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, Int64, order_by, unique
+from tracekit.base.arrays import Int32, Int64, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.session_history import SessionHistory, session_history
@@ -198,8 +198,7 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     # If all of a session's operations are open writes that branch off, its chain is empty.
     starts = np.zeros(count + len(branch) + 1, np.int32)
     np.cumsum(np.bincount(chain, minlength=len(starts) - 1), out=starts[1:])
-    node = np.empty(n, np.int32)
-    node[entry] = np.arange(n, dtype=np.int32)
+    node = inverse_permutation(entry).astype(np.int32)
     nodes = np.empty((n, 4), np.int32)
     nodes[:, 0], nodes[:, 1] = chain[entry], sessions.key[entry]
     source = sessions.source[entry]

@@ -7,7 +7,7 @@ from itertools import count
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, factorize, isin, order_by
+from tracekit.base.arrays import Int32, factorize, inverse_permutation, isin, order_by
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.consistency.causal.order import Chains
@@ -189,6 +189,4 @@ class Search:
 
 def _places(values: NDArray[np.int64]) -> Int32:
     """The rank of each value in ascending order. Ties keep their order."""
-    out = np.empty(len(values), np.int32)
-    out[order_by(values)] = np.arange(len(values))
-    return out
+    return inverse_permutation(order_by(values)).astype(np.int32)

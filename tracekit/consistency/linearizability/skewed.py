@@ -12,7 +12,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, isin, order_by, unique
+from tracekit.base.arrays import Bool, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import duration
 from tracekit.consistency.findings import Broken, Findings
@@ -48,8 +48,7 @@ def _program_positions(execution: Execution) -> NDArray[np.int64]:
     """Shape (operations, 2): each operation's client, or -1, and its position in program order."""
     trace, operations = execution.trace, execution.operations
     seq = trace.seq[operations.row]
-    turn = np.empty(len(operations), np.int64)
-    turn[order_by(operations.process, seq)] = np.arange(len(operations))
+    turn = inverse_permutation(order_by(operations.process, seq))
     concurrent = unique(operations.process[overlapping(trace, operations)])
     client = np.where(isin(operations.process, concurrent), -1, operations.process).astype(np.int64)
     return np.stack([client, turn], axis=1)
@@ -138,8 +137,7 @@ def break_ties(subhistories: Subhistories) -> Subhistories:
     a, operations, trace = subhistories.actions, subhistories.history.operations, subhistories.history.execution.trace
     row = np.concatenate([operations.invoke[a.operation], operations.completion[a.operation]])
     order = order_by(np.concatenate([a.start, a.end]), trace.seq[row], row)
-    rank = np.empty(len(row), np.int64)
-    rank[order] = np.arange(len(row))
+    rank = inverse_permutation(order)
     start = np.where(a.start == BEGINNING, BEGINNING, rank[: len(a.start)])
     end = np.where(a.end == NEVER, NEVER, rank[len(a.start) :])
     return replace(subhistories, actions=replace(a, start=start, end=end))

@@ -7,7 +7,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int32, order_by
+from tracekit.base.arrays import Int32, inverse_permutation, order_by
 from tracekit.consistency.causal.certificate import omission, topological_sort
 from tracekit.consistency.session_history import SessionFindings, SessionHistory, session_check, session_history
 from tracekit.consistency.sessions.order import (
@@ -59,9 +59,8 @@ def index_of(execution: Execution) -> SessionKeyIndex:
 def recorded_ranks(execution: Execution) -> Int32:
     """The rank of each session entry in the recording. Use it through `execution.derive`."""
     operation = execution.derive(session_history).sessions.operation
-    place = np.empty(len(operation), np.int32)
-    place[order_by(operation)] = np.arange(len(operation))  # Operations are numbered in the order of their first rows.
-    return place
+    # Operations are numbered in the order of their first rows.
+    return inverse_permutation(order_by(operation)).astype(np.int32)
 
 
 def _find_violations(

@@ -13,7 +13,7 @@ from enum import IntEnum
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int32, Int64, factorize, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.history.sessions import INITIAL, Sessions
 from tracekit.kernels.engine import kernels
@@ -234,8 +234,7 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
     chained = mine[last[mine] >= 0]
     parts.append((n + last[chained], n + chained, nothing[: len(chained)]))
     reads = np.flatnonzero((source >= 0) & (last >= 0))
-    place = np.empty(n, np.int64)
-    place[entry] = np.arange(n)
+    place = inverse_permutation(entry)
     written = place[source[reads]]
     of_own = (index.group[written] == index.group[reads]) & own[written] & (written < reads)
     foreign = reads[~of_own]

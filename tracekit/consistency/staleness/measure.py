@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, order_by
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
@@ -88,8 +88,7 @@ class Staleness:
         wanted_session = sessions.session[self.reads[self.stale]]
         time = self.done[self.replaced_by[self.stale]]
         low = _after(sessions.session[order], base[order], wanted_session, time)
-        place = np.empty(len(order), np.int64)
-        place[order] = np.arange(len(order))
+        place = inverse_permutation(order)
         return place[self.reads[self.stale]] - low + 1
 
     @cached_property
@@ -138,8 +137,7 @@ class Staleness:
         start = np.concatenate([np.full(keys, BEGINNING - 1), self.start[writes]])
         done = np.concatenate([np.full(keys, BEGINNING - 1), self.done[writes]])
         order = order_by(key, start)
-        place = np.empty(len(order), np.int64)
-        place[order] = np.arange(len(order))
+        place = inverse_permutation(order)
         entry = np.full(len(sessions), -1)
         entry[writes] = place[keys:]
         read_key, begun = sessions.key[self.reads], self.start[self.reads]
@@ -258,11 +256,9 @@ def _begins(group: NDArray[np.signedinteger[Any]], groups: int) -> Int64:
 def _first_done(key: NDArray[np.int32], done: Int64) -> Int64:
     """For each position, the write that is done first among those from there to the end of its key. O(n log n)."""
     n = len(done)
-    rank = np.empty(n, np.int64)
-    rank[order_by(done)] = np.arange(n)
+    rank = inverse_permutation(order_by(done))
     # Take suffix minima of the ranks. An offset that grows with the key keeps the keys apart.
     shifted = rank + key.astype(np.int64) * n
     least = np.minimum.accumulate(shifted[::-1])[::-1] - key.astype(np.int64) * n
-    by_rank = np.empty(n, np.int64)
-    by_rank[rank] = np.arange(n)
+    by_rank = inverse_permutation(rank)
     return by_rank[least]

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, inverse_permutation, order_by
 from tracekit.consistency.findings import Broken, Findings
 from tracekit.consistency.linearizability.containers.elements import (
     Elements,
@@ -25,11 +25,10 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     it at the head needs a point at which no higher-priority element is certainly present, and at such a point none has
     to be. This test is applied to each element in turn, from highest priority to lowest.
     """
-    m, line, choice = len(elements), elements.line, elements.subhistories.history.choice
+    line, choice = elements.line, elements.subhistories.history.choice
     largest, priority = choice is not None and choice.settings["order"] == "max", _priority(elements)
     order = order_by(-priority if largest else priority)
-    nth = np.empty(m, np.int64)
-    nth[order] = np.arange(m)
+    nth = inverse_permutation(order)
     heads = np.flatnonzero(elements.seen >= 0)
     heads = heads[elements.insert[elements.seen[heads]] != heads]
     heads = heads[order_by(nth[elements.seen[heads]])]

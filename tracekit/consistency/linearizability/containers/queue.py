@@ -6,7 +6,7 @@ from itertools import permutations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
 from tracekit.consistency.linearizability.containers.elements import (
@@ -89,8 +89,7 @@ def _linearizations(elements: Elements, order: Int64, empty_at: Int64) -> dict[i
     cuts = unique(empty_at)
     block = np.searchsorted(cuts, elements.leave[:, 0])
     order = order[order_by(block[order])]
-    place = np.empty(len(order), np.int64)
-    place[order] = np.arange(len(order))
+    place = inverse_permutation(order)
     after_cut = np.where(block[order] > 0, cuts[np.maximum(block[order], 1) - 1], 0) if len(cuts) else 0
     entering = np.maximum.accumulate(np.maximum(elements.enter[order, 0], after_cut))
     leaving = np.maximum.accumulate(np.maximum(entering, elements.leave[order, 0]))

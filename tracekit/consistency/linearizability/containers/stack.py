@@ -6,7 +6,7 @@ import itertools
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
 from tracekit.base.words import listed
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
@@ -54,7 +54,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
             broken[key] = wrong
     empty_at = check_empty_responses(elements, broken)
-    back = np.argsort(order)
+    back = inverse_permutation(order)
     return findings_of(elements, broken, lambda: _linearizations(elements, points, place[back], empty_at))
 
 
