@@ -25,8 +25,8 @@ Row = dict[str, Any]
 def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if request.param == "compiled" else 1 << 60)
     if request.param == "component by component":
-        monkeypatch.setattr("tracekit.order.happens_before.CELLS", 0)
-        monkeypatch.setattr("tracekit.order.happens_before.WALKED", 2)
+        monkeypatch.setattr("tracekit.order.happens_before.MAX_HELD_COMPONENTS", 0)
+        monkeypatch.setattr("tracekit.order.happens_before.MAX_WALKS", 2)
 
 
 def check_against_definition(rows: list[Row]) -> None:

@@ -19,7 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.cuts import Cut
-from tracekit.order.expressions import LONGEST, parse
+from tracekit.order.expressions import MAX_LENGTH, parse
 from tracekit.order.predicates import Detection, definitely, possibly
 
 Row = dict[str, Any]
@@ -255,7 +255,7 @@ def test_many_processes_and_events() -> None:
         ('x.n["ä"] == é', 13, "needs a process"),
         ("(" * 500 + "1", 1, ""),
         ("not " * 400 + 'x.n["a"]', 401, "nested too deeply"),
-        ("x" * (LONGEST + 1), LONGEST + 1, "longer than"),
+        ("x" * (MAX_LENGTH + 1), MAX_LENGTH + 1, "longer than"),
         ('x.n["a"] == "\x00"', 1, "cannot be read"),
     ],
 )

@@ -31,7 +31,7 @@ OPERATORS = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60 if request.param == "interpreted" else 0)
     if request.param == "interpreted":
-        monkeypatch.setattr("tracekit.order.totals.STEPS", 1)  # the flow in as many pieces as there can be
+        monkeypatch.setattr("tracekit.order.totals.STEPS_PER_TURN", 1)  # the flow in as many pieces as there can be
 
 
 class Small:
@@ -458,10 +458,10 @@ def test_clocks_that_cannot_be_believed() -> None:
 
 
 def test_too_much_to_write_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tracekit.order.scope.CELLS", 8)
+    monkeypatch.setattr("tracekit.order.scope.MAX_COMPONENTS", 8)
     execution = at_times(("a", 1, 0), ("a", 0, 10), ("b", 1, 16), ("b", 0, 30))
     found = possibly(execution, 'x.n["a"] > x.n["b"]')
     assert found.answer is None and "a window" in found.reason
-    monkeypatch.setattr("tracekit.order.totals.NODES", 0)
+    monkeypatch.setattr("tracekit.order.totals.MAX_NODES", 0)
     found = possibly(messages(*BUSY), 'in_flight() - 2 * in_flight("b", "a") > 5')
     assert found.answer is None and "groups of events" in found.reason

@@ -1,4 +1,4 @@
-"""What two recordings have in common: the state up to which both runs went the same way."""
+"""Finds the common prefix of two runs: the global state up to which both went the same way."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ from tracekit.trace.trace import Trace
 INCIDENTAL = frozenset({
     "seq", "index", "time_ns", "true_time_ns", "lamport", "vclock", "message", "op", "source", "line",
 })  # fmt: skip
-"""Columns that number or time events, and do not say what happened."""
+"""Columns that only number or timestamp events, and do not say what happened."""
 
 
 def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, int]:
-    """How many first events of each process are the same in both runs, and make a state that both went through.
+    """For each process, the number of events in the largest consistent cut that both runs share. O(n log n).
 
-    Events are the same if they say the same; when they happened does not matter. O(n log n).
+    Events are equal if their contents are, regardless of when they happened.
     """
     codes = _codes(one.trace, other.trace)
     names = [name for name in one.trace.processes if name in set(other.trace.processes) - {NEMESIS}]
     counts = {name: _alike(one, other, codes, name) for name in names}
-    while True:  # an effect whose cause is not common is none of it
+    while True:  # An event whose cause is not shared is not shared either.
         before = counts
         for order in (one, other):
             cut = Cut.of(order, counts).largest_below()
-            found = dict(zip(order.trace.processes, cut.counts.tolist(), strict=True))
-            counts = {name: found[name] for name in names}
+            consistent = dict(zip(order.trace.processes, cut.counts.tolist(), strict=True))
+            counts = {name: consistent[name] for name in names}
         if counts == before:
             return counts
 
@@ -47,7 +47,7 @@ def _alike(one: HappensBefore, other: HappensBefore, codes: tuple[Int64, Int64],
 
 
 def _codes(one: Trace, other: Trace) -> tuple[Int64, Int64]:
-    """Shape (rows, columns): what each event says, as numbers that are the same for the same texts in both traces."""
+    """Shape (rows, columns): the contents of each event, encoded so that equal values match across both traces."""
     tables = [to_table(trace) for trace in (one, other)]
     names = sorted({name for table in tables for name in table.column_names} - INCIDENTAL)
     columns = []
@@ -59,7 +59,7 @@ def _codes(one: Trace, other: Trace) -> tuple[Int64, Int64]:
 
 
 def _texts(table: pa.Table, name: str) -> pa.Array:
-    """A column as texts; lists joined."""
+    """A column as strings. The members of a list are joined."""
     if name not in table.column_names:
         return pa.nulls(len(table), pa.string())
     column = table[name].combine_chunks()

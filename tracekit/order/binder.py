@@ -1,4 +1,4 @@
-"""From expressions to conditions on one execution."""
+"""Binds parsed expressions to one execution, which turns them into conditions."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from tracekit.order.expressions import (
     Literal,
     Term,
     Total,
-    mistake,
+    raise_error,
 )
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.in_flight import flights
@@ -44,28 +44,28 @@ NEGATED = {"==": "!=", "!=": "==", "<": ">=", "<=": ">", ">": "<=", ">=": "<"}
 
 
 class Binder:
-    """From expressions to conditions on one execution. Raises TK304 for names and types that the trace lacks."""
+    """Turns expressions into conditions on one execution. Raises TK304 for names and types that the trace lacks."""
 
     def __init__(self, order: HappensBefore, text: str) -> None:
         self.order = order
         self.trace = order.trace
         self.text = text
-        self.unseen: dict[str, None] = {}  # texts compared with that no event has, as phrases
+        self.unseen: dict[str, None] = {}  # Remarks about string literals that no event has.
 
     def condition(self, expression: Expression) -> Condition:
-        """The expression as a condition on global states, negations pushed inward."""
-        return self._bound(expression, negated=False)
+        """The expression as a condition on global states, with negations pushed inward."""
+        return self._bind(expression, negated=False)
 
-    def _bound(self, expression: Expression, negated: bool) -> Condition:
+    def _bind(self, expression: Expression, negated: bool) -> Condition:
         if isinstance(expression, Combination):
             if expression.operator == "not":
-                return self._bound(expression.parts[0], not negated)
-            parts = tuple(self._bound(part, negated) for part in expression.parts)
-            return _combined(parts, every=(expression.operator == "and") != negated)
+                return self._bind(expression.parts[0], not negated)
+            parts = tuple(self._bind(part, negated) for part in expression.parts)
+            return _combine(parts, every=(expression.operator == "and") != negated)
         if isinstance(expression.left, Count):
             assert isinstance(expression.right, Literal) and isinstance(expression.right.value, int), "as parsed"
             operator = NEGATED[expression.operator] if negated else expression.operator
-            return Number(self._counted(expression.left), operator, expression.right.value)
+            return Number(self._bind_count(expression.left), operator, expression.right.value)
         if isinstance(expression.left, Total):
             assert isinstance(expression.right, Literal) and isinstance(expression.right.value, int), "as parsed"
             operator = NEGATED[expression.operator] if negated else expression.operator
@@ -85,37 +85,37 @@ class Binder:
         return Never(pair) if negated else pair
 
     def total(self, total: Total) -> tuple[Levels, str]:
-        """What each process's events add to a total, its constant left out, and why that may be wrong."""
+        """Each process's contribution to a total, without its constant, and the reason if that may be wrong."""
         levels = {p: np.zeros(int(size) + 1, np.int64) for p, size in enumerate(np.diff(self.order.program.starts))}
         reason, largest = "", 0
         for term in total.terms:
             if term.what == "in_flight":
-                found, doubt = self._flying(term)
+                added, doubt = self._in_flight(term)
                 reason = reason or doubt
             else:
-                found = self._latest(term)
-            for p, level in found.items():
+                added = self._latest(term)
+            for p, level in added.items():
                 largest += abs(term.factor) * max(int(level.max()), -int(level.min()))
                 if largest >= 2**62:
-                    mistake(self.text, term.at, "the total may become too large", want="numbers below 2^62")
+                    raise_error(self.text, term.at, "the total may become too large", want="numbers below 2^62")
                 levels[p] += term.factor * level
         return {p: level for p, level in levels.items() if level.any()}, reason
 
     def _latest(self, term: Term) -> Levels:
-        """The latest value of a field at one process, or at each."""
+        """The latest value of a field at one process, or at every process."""
         at = FieldOf(term.field or "", term.process, term.at)
         column = self._numeric(at)
         chosen = [name for name in self.trace.processes if name != NEMESIS]
         codes = [self.process(at)] if term.process is not None else [self.trace.process_code(name) for name in chosen]
-        found = {}
+        levels = {}
         for p in codes:
             if bool(column.present[self.order.program.of_process(p)].any()):
                 states = self.states(at, p)
-                found[p] = np.where(states.known, states.values, 0).astype(np.int64)
-        return found
+                levels[p] = np.where(states.known, states.values, 0).astype(np.int64)
+        return levels
 
-    def _flying(self, term: Term) -> tuple[Levels, str]:
-        """What is in flight comes with its send and goes with its receive."""
+    def _in_flight(self, term: Term) -> tuple[Levels, str]:
+        """The contributions of messages in flight, which are added at the send and subtracted at the receive."""
         known = flights(self.order)
         chosen = np.ones(len(known.sends), np.bool_)
         reason = known.doubt
@@ -132,7 +132,7 @@ class Binder:
             amount = np.where(column.present, column.values, 0).astype(np.int64)[known.sends]
         sends, receives, amount = known.sends[chosen], known.receives[chosen], amount[chosen]
         if float(np.abs(amount.astype(float)).sum()) >= 2**62:
-            mistake(self.text, term.at, "the total may become too large", want="numbers below 2^62")
+            raise_error(self.text, term.at, "the total may become too large", want="numbers below 2^62")
         weights = np.zeros(len(self.trace), np.int64)
         np.add.at(weights, sends, amount)
         np.subtract.at(weights, receives[receives >= 0], amount[receives >= 0])
@@ -143,20 +143,20 @@ class Binder:
         }, reason
 
     def _numeric(self, field: FieldOf) -> Column:
-        """A column of whole numbers; floats are taken where they are such."""
+        """A column of integers. Floats are accepted if their values are integral."""
         column = self.column(field)
         if _kind(column) != "number":
-            mistake(
+            raise_error(
                 self.text, field.at, f"{field.name} is {_WORDS[_kind(column)]} and cannot be added", want="a number"
             )
         if column.values.dtype != np.int64:
             used = column.values[column.present]
             if not bool((np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)).all()):
-                mistake(self.text, field.at, f"{field.name} is not always a whole number", want="whole numbers")
+                raise_error(self.text, field.at, f"{field.name} is not always a whole number", want="whole numbers")
         return column
 
-    def _counted(self, count: Count) -> tuple[Local, ...]:
-        """The body at each process that ever recorded one of its fields."""
+    def _bind_count(self, count: Count) -> tuple[Local, ...]:
+        """The body of a count, bound to each process that ever recorded one of its fields."""
         names = [field.name for field in _fields(count.body)]
         columns = [self.column(field) for field in _fields(count.body) if field.name != UP]
         parts = []
@@ -165,7 +165,7 @@ class Binder:
             never = columns and not any(bool(column.present[rows].any()) for column in columns)
             if process == NEMESIS or never:
                 continue
-            local = self._bound(_at(count.body, process), negated=False)
+            local = self._bind(_at(count.body, process), negated=False)
             assert isinstance(local, Local), f"a condition on {names} of one process"
             parts.append(local)
         return tuple(parts)
@@ -175,7 +175,7 @@ class Binder:
         code = self.trace.process_code(field.process or "")
         if code < 0:
             near = nearest(field.process or "", self.trace.processes) or list(self.trace.processes[:5])
-            mistake(self.text, field.at, f"the trace has no process {field.process}", want=", ".join(near))
+            raise_error(self.text, field.at, f"the trace has no process {field.process}", want=", ".join(near))
         return code
 
     def column(self, field: FieldOf) -> Column:
@@ -188,7 +188,7 @@ class Binder:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
             near = nearest(field.name, names) or sorted(names)[:8]
             quotes = "" if "." in field.name else f'a text stands in quotes: "{field.name}"'
-            mistake(self.text, field.at, f"the trace has no field {field.name}", want=", ".join(near), help=quotes)
+            raise_error(self.text, field.at, f"the trace has no field {field.name}", want=", ".join(near), help=quotes)
         return column
 
     def states(self, field: FieldOf, process: int) -> States:
@@ -219,7 +219,7 @@ class Binder:
                 kind, "a number below 2^63"
             )
             summary = f"{comparison.left.name} is {_WORDS[kind]} and cannot be compared like this"
-            mistake(self.text, comparison.right.at, summary, want=wanted)
+            raise_error(self.text, comparison.right.at, summary, want=wanted)
         if isinstance(value, str):
             text, value = value, column.code(value)
             if value < 0:
@@ -228,7 +228,7 @@ class Binder:
         return truth | ~states.known if operator == "!=" else truth
 
     def _both(self, comparison: Comparison, first: int, second: int) -> tuple[States, States]:
-        """The two fields' states in comparable values."""
+        """The states of two fields, encoded so that they can be compared."""
         assert isinstance(comparison.left, FieldOf) and isinstance(comparison.right, FieldOf), "as asked"
         a, b = self.column(comparison.left), self.column(comparison.right)
         left, right = self.states(comparison.left, first), self.states(comparison.right, second)
@@ -237,7 +237,7 @@ class Binder:
                 f"{comparison.left.name} is {_WORDS[_kind(a)]}, {comparison.right.name} is {_WORDS[_kind(b)]}: "
                 f"they cannot be compared with {comparison.operator}"
             )
-            mistake(self.text, comparison.at, summary, want="two numbers, or == and != of two texts")
+            raise_error(self.text, comparison.at, summary, want="two numbers, or == and != of two texts")
         if a is not b and a.texts is not None and b.texts is not None:
             codes = {text: code for code, text in enumerate(a.texts.to_pylist())}
             table = np.array([codes.get(text, -2) for text in b.texts.to_pylist()] + [-1])
@@ -265,7 +265,7 @@ def _fields(expression: Expression) -> list[FieldOf]:
 
 
 def _at(expression: Expression, process: str) -> Expression:
-    """The body of a count at one process."""
+    """The body of a count, with its fields bound to one process."""
     if isinstance(expression, Combination):
         return Combination(expression.operator, tuple(_at(part, process) for part in expression.parts))
     left, right = (
@@ -276,8 +276,8 @@ def _at(expression: Expression, process: str) -> Expression:
     return Comparison(expression.operator, left, right, expression.at)
 
 
-def _combined(parts: Sequence[Condition], every: bool) -> Condition:
-    """Conditions on one process become one; a single part stands alone."""
+def _combine(parts: Sequence[Condition], every: bool) -> Condition:
+    """Combines conditions, merging those on the same process. A single part is returned as it is."""
     merged: dict[int, Truth] = {}
     rest: list[Condition] = []
     for part in parts:

@@ -1,7 +1,7 @@
-"""From Lamport timestamps alone: which sends a receive can belong to. They are counted; none is taken for an edge.
+"""Counts the sends that each receive could belong to, judging by Lamport timestamps alone.
 
-A message is stamped earlier than its receive (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed
-System", CACM 1978, rule IR2); that excludes sends and never picks one.
+A send has a smaller timestamp than its receive (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed
+System", CACM 1978, rule IR2). That can exclude a send but never identifies one, so no edge is derived from it.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ UNSTAMPED = np.iinfo(np.int64).min
 
 @immutable
 class Candidates:
-    """How many sends each stamped receive can belong to.
+    """The number of sends that each timestamped receive could belong to.
 
     Attributes
     ----------
-    receives: int64, shape (r,): rows of receives with a timestamp, in file order.
-    addressed: int64, shape (r,): how many sends have the right ends: the receive's peer and the send's, as far as
-        recorded, are each other's processes. A process may send to itself.
-    earlier: int64, shape (r,): how many of those are stamped earlier than the receive, or have no timestamp.
-    exact: int64, shape (r,): how many of those are stamped by one less than the receive, or have no timestamp.
+    receives: int64, shape (r,): the rows of the receives with a timestamp, in file order.
+    addressed: int64, shape (r,): the number of sends with matching endpoints, as far as peers are recorded. A process
+        may send to itself.
+    earlier: int64, shape (r,): how many of those have a smaller timestamp than the receive, or none.
+    exact: int64, shape (r,): how many of those have a timestamp smaller by exactly one, or none.
     """
 
     receives: Int64
@@ -40,11 +40,11 @@ class Candidates:
 
     @classmethod
     def of(cls, trace: Trace, clock: Int64, present: Bool) -> Candidates:
-        """O(n log n).
+        """Counts the candidates. O(n log n).
 
         Parameters
         ----------
-        clock, present: shape (n,), Lamport timestamps, and which events have one.
+        clock, present: shape (n,): the Lamport timestamps, and which events have one.
         """
         peer = trace.get("peer")
         codes = np.full(len(trace), NOBODY, np.int64)
@@ -54,7 +54,7 @@ class Candidates:
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & present)
         stamps = np.where(present[sends], clock[sends], UNSTAMPED)
         at, sender = trace.process[receives].astype(np.int64), codes[receives]
-        found = np.zeros((3, len(receives)), np.int64)
+        counts = np.zeros((3, len(receives)), np.int64)
         for named in (False, True):
             mine = np.flatnonzero((sender != NOBODY) == named)
             if not len(mine):
@@ -62,18 +62,18 @@ class Candidates:
             ends = Ends(len(trace.processes), trace.process[sends] if named else None, codes[sends], stamps)
             who = sender[mine] if named else None
             for receiver in (at[mine], np.full(len(mine), NOBODY)):
-                found[:, mine] += ends.counts(who, receiver, clock[receives[mine]])
-        return cls(receives, *found)
+                counts[:, mine] += ends.counts(who, receiver, clock[receives[mine]])
+        return cls(receives, *counts)
 
 
 class Ends:
-    """Sends sorted by their ends and timestamps. O(m log m), and O(log m) a question.
+    """An index of sends by endpoints and timestamp. It takes O(m log m) to build and O(log m) per query.
 
     Parameters
     ----------
-    processes: how many there are; other ends are `NOBODY` and -2, a process that the trace has not.
-    sender, receiver: shape (m,), processes. None: the sender does not matter.
-    stamps: shape (m,), `UNSTAMPED` where there is none.
+    processes: the number of processes. An endpoint may also be `NOBODY`, or -2 for a process that the trace lacks.
+    sender, receiver: shape (m,): the processes. The sender is None if it does not matter.
+    stamps: shape (m,): the timestamps, or `UNSTAMPED`.
     """
 
     def __init__(self, processes: int, sender: NDArray[np.int32] | None, receiver: Int64, stamps: Int64) -> None:
@@ -84,7 +84,7 @@ class Ends:
         self.places = np.sort(group * self.wide + rank)
 
     def counts(self, sender: Int64 | None, receiver: Int64, limit: Int64) -> Int64:
-        """Shape (3, k): how many sends have those ends; are stamped below the limit; are stamped by one less."""
+        """Shape (3, k): the sends with these endpoints, those stamped below the limit, and those exactly one below."""
         wanted = self._group(sender, receiver)
         group = np.searchsorted(self.groups, wanted)
         known = group < len(self.groups)

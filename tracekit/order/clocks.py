@@ -1,11 +1,11 @@
-"""Physical clocks: what messages tell of the offset and the rate of two processes' clocks.
+"""What messages reveal about the offset and the rate between two processes' physical clocks.
 
-A message from i to j sent at reading s of clock i and received at reading r of clock j says that clock j showed at most
-r when clock i showed s; one in the other direction, that it showed at least so much. If clock j is a linear function of
-clock i, j = rate * i + offset, its line runs below all points of the first sort and above all of the second: between
-two convex hulls (Duda, Harrus, Haddad and Bernard, "Estimating Global Time in Distributed Systems", ICDCS 1987).
+Suppose i sends a message when its clock reads s, and j receives it when its clock reads r. Then clock j read at most r
+when clock i read s. A message in the other direction gives a lower bound. If clock j is a linear function of clock i, j
+= rate * i + offset, its line runs below all upper bounds and above all lower ones, between two convex hulls (Duda,
+Harrus, Haddad and Bernard, "Estimating Global Time in Distributed Systems", ICDCS 1987).
 
-Lamport and vector timestamps are `HappensBefore.lamport` and `HappensBefore.frontiers`.
+For Lamport and vector timestamps, see `HappensBefore.lamport` and `HappensBefore.frontiers`.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ Point = tuple[int, int]
 
 @immutable
 class Readings:
-    """Edges of happens-before both ends of which have a reading of a physical clock.
+    """The edges of happens-before that have a physical timestamp at both ends.
 
     Attributes
     ----------
-    sources, targets: int64, shape (m,): rows of senders and receives.
-    sent, received: int64, shape (m,): the readings, ns.
+    sources, targets: int64, shape (m,): the rows of the sends and the receives.
+    sent, received: int64, shape (m,): their clock readings in nanoseconds.
     """
 
     trace: Trace
@@ -44,7 +44,7 @@ class Readings:
 
     @classmethod
     def of(cls, trace: Trace, order: HappensBefore) -> Readings:
-        """O(edges). Empty where `time_ns` was not recorded."""
+        """Collects the readings; there are none if `time_ns` is not recorded. O(edges)."""
         edges, time = order.edges(), trace.get("time_ns")
         if time is None or time.values.dtype != np.int64:
             none = np.empty(0, np.int64)
@@ -59,12 +59,15 @@ class Readings:
 
     @cached_property
     def backwards(self) -> Int64:
-        """Which messages were received, by the readings, before they were sent."""
+        """The messages that, by the clocks, were received before they were sent."""
         return np.flatnonzero(self.received < self.sent)
 
     @cached_property
     def _by_pair(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """Messages pair after pair of processes; where each pair's begin; which go to the higher one. O(m log m)."""
+        """The messages sorted by pair of processes, where each pair begins, and which go to the higher process.
+
+        O(m log m).
+        """
         a, b = self.trace.process[self.sources], self.trace.process[self.targets]
         code = np.minimum(a, b).astype(np.int64) * len(self.trace.processes) + np.maximum(a, b)
         order = order_by(code)
@@ -72,7 +75,7 @@ class Readings:
 
     @property
     def exchanges(self) -> Int64:
-        """Shape (pairs,): how many messages went in the direction that has fewer."""
+        """Shape (pairs,): the number of messages in the less used direction."""
         _, bounds, forward = self._by_pair
         forth = np.diff(np.append(0, np.cumsum(forward))[bounds])
         fewer: Int64 = np.minimum(forth, np.diff(bounds) - forth)
@@ -80,14 +83,14 @@ class Readings:
 
     @property
     def drifting(self) -> Int64:
-        """The numbers of the pairs whose readings no constant difference explains. Only they can be without a line."""
+        """The pairs whose readings no constant offset explains. Only these can fail to fit a line."""
         order, bounds, forward = self._by_pair
         delay, never = (self.received - self.sent)[order], np.iinfo(np.int64).max
         forth, back = (np.minimum.reduceat(np.where(way, delay, never), bounds[:-1]) for way in (forward, ~forward))
         return np.flatnonzero(forth < -back)
 
     def pairs(self, numbers: Int64 | None = None) -> Iterator[Pair]:
-        """Every two processes between which messages went, with their readings; or those of some numbers."""
+        """Yields every pair of processes that exchanged messages, or only those with the given numbers."""
         order, bounds, forward = self._by_pair
         for number in range(len(bounds) - 1) if numbers is None else numbers:
             own = slice(bounds[number], bounds[number + 1])
@@ -98,12 +101,12 @@ class Readings:
 
 @immutable_value
 class Line:
-    """Bounds on clock j as a linear function of clock i, each None where no message bounds it.
+    """Bounds on clock j as a linear function of clock i. A bound is None if no message provides it.
 
     Attributes
     ----------
-    rate: smallest and largest rate of clock j against clock i (the rate is positive: clocks run forward).
-    offset_ns: smallest and largest difference, clock j - clock i, when clock i showed `at_ns`.
+    rate: the smallest and largest rate of clock j relative to clock i. It is positive, since clocks run forward.
+    offset_ns: the smallest and largest value of clock j - clock i when clock i read `at_ns`.
     """
 
     rate: tuple[Fraction, Fraction | None]
@@ -113,12 +116,12 @@ class Line:
 
 @immutable
 class Pair:
-    """Two processes' clocks and the messages between them.
+    """The clocks of two processes, and the messages between them.
 
     Attributes
     ----------
-    first, second: the processes, first < second; "clock j - clock i" below is second - first.
-    forward, backward: places in `readings` of messages from first to second, and from second to first.
+    first, second: the processes, with first < second. Offsets are the second clock minus the first.
+    forward, backward: the indices in `readings` of the messages from first to second, and from second to first.
     """
 
     readings: Readings
@@ -129,9 +132,9 @@ class Pair:
 
     @cached_property
     def offset_ns(self) -> tuple[int | None, int | None]:
-        """Smallest and largest difference (second - first) if both clocks run at one rate, ns; None where unbounded.
+        """The smallest and largest offset in nanoseconds if both clocks run at the same rate; None if unbounded.
 
-        The first is larger than the second where no constant difference explains the readings. O(messages).
+        If no constant offset explains the readings, the first is larger than the second. O(messages).
         """
         r = self.readings
         low = (r.sent[self.backward] - r.received[self.backward]).max().item() if len(self.backward) else None
@@ -140,15 +143,17 @@ class Pair:
 
     @cached_property
     def line(self) -> Line | None:
-        """The linear functions that the readings allow; None where there is none: no two linear clocks show this."""
+        """The linear functions that fit the readings; None if no two linear clocks can produce them."""
         x, y, upper = self._points
         return _line(x, y, upper, len(self.readings.sent))
 
     @cached_property
     def breaks(self) -> tuple[int, int] | None:
-        """Where `line` is None: the places in `readings` of the first and the last message, by the first process's
-        clock, of a shortest stretch that already fits no line. There a clock was stepped or slewed, or ids do not
-        belong together. O(m log m)."""
+        """If no line fits, the first and last message of a shortest stretch that already fits none. O(m log m).
+
+        They are indices in `readings`, ordered by the first process's clock. In that stretch a clock was stepped or
+        slewed, or message ids are mismatched.
+        """
         if self.line is not None:
             return None
         x, y, upper = self._points
@@ -159,11 +164,11 @@ class Pair:
             some = order[begin:end]
             return _line(x[some], y[some], upper[some], len(self.readings.sent)) is not None
 
-        low, end = 1, len(x)  # one point fits, all do not; the fewest first points that do not:
+        low, end = 1, len(x)  # One point fits and all together do not. Find the shortest prefix that does not.
         while end - low > 1:
             middle = (low + end) // 2
             low, end = (middle, end) if fits(0, middle) else (low, middle)
-        begin, high = 0, end - 1  # and of those, the fewest last ones
+        begin, high = 0, end - 1  # Then find the shortest suffix of that prefix that does not.
         while high - begin > 1:
             middle = (begin + high) // 2
             begin, high = (begin, middle) if fits(middle, end) else (middle, high)
@@ -171,7 +176,7 @@ class Pair:
 
     @property
     def _points(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """Readings of the first clock, of the second, and whether the point bounds the second from above."""
+        """The readings of the first clock and of the second, and which points are upper bounds on the second."""
         r = self.readings
         x = np.concatenate([r.sent[self.forward], r.received[self.backward]])
         y = np.concatenate([r.received[self.forward], r.sent[self.backward]])
@@ -179,9 +184,9 @@ class Pair:
 
 
 def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | None:
-    """All lines y = rate * x + c with rate > 0 that lie below the upper points and above the others; None: no line.
+    """Bounds all lines y = rate * x + c with rate > 0 that run below the upper points and above the others.
 
-    work: points of all pairs together, which are judged one after the other.
+    Returns None if there is no such line. work: the total number of points of all pairs, for choosing the kernel.
     """
     x0, y0 = int(x.min()), int(y.min())
     above = _corners(x[upper] - x0, y[upper] - y0, work)
@@ -200,15 +205,15 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
 
 
 def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[Point, Point]:
-    """The upper and the lower point that leave a line of that rate the least room."""
+    """The upper and the lower point that leave the smallest gap for a line with this rate."""
     n, d = rate.numerator, rate.denominator
     return min(above, key=lambda p: p[1] * d - n * p[0]), max(below, key=lambda p: p[1] * d - n * p[0])
 
 
 def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
-    """The smallest rate that leaves room for a line; None where none does.
+    """The smallest rate for which a line fits; None if there is none.
 
-    The room is a concave, piecewise linear function of the rate; Newton's method from below finds where it is zero.
+    The gap is a concave, piecewise linear function of the rate. Newton's method, started from below, finds its zero.
     """
     rate = Fraction(0)
     while above and below:
@@ -223,7 +228,7 @@ def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
 
 
 def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
-    """The largest rate that leaves room for a line, where some does; None where there is no largest."""
+    """The largest rate for which a line fits, given that some line does; None if rates are unbounded."""
     if not above or not below:
         return None
     last, first = max(above), min(below)

@@ -1,7 +1,7 @@
-"""Conditions on the global states of an execution: what expressions become when they are bound to it.
+"""Conditions on the global states of an execution. `binder` creates them from expressions.
 
-State k of a process is the one after its first k events, from 0 (before any) to their number. A condition's `changes`
-are masks over the states of each process that it depends on: those that differ for it from the state before.
+State k of a process is the state after its first k events, starting with state 0. The `changes` of a condition are
+masks over the states of each process that it depends on. They mark the states in which its inputs change.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from tracekit.base.immutable import immutable
 Truth = NDArray[np.bool_]
 Counts = Sequence[int]
 Levels = Mapping[int, NDArray[np.int64]]
-"""Per process what its first events add to a total, state by state, shape (events + 1,)."""
+"""For each process, what its events have added to a total in each state. Shape (events + 1,)."""
 OPERATORS: dict[str, Callable[[Any, Any], Any]] = {"==": eq, "!=": ne, "<": lt, "<=": le, ">": gt, ">=": ge}
 
 
 @immutable
 class Local:
-    """A condition on one process: its truth in each of the process's states."""
+    """A condition on one process, given as its truth value in each state of that process."""
 
     process: int
     truth: Truth
@@ -38,7 +38,7 @@ class Local:
 
 @immutable
 class Number:
-    """How many of some processes fulfil a condition, compared with a number."""
+    """Compares a number with how many processes satisfy a condition."""
 
     parts: tuple[Local, ...]
     operator: str
@@ -53,12 +53,12 @@ class Number:
 
 @immutable
 class Sum:
-    """A total compared with a number.
+    """Compares a total with a number.
 
     Attributes
     ----------
-    levels: per process what its events have added, state by state.
-    doubt: why the total may be wrong; empty where it is right.
+    levels: each process's contribution in each of its states.
+    doubt: why the total may be wrong; empty if it is certain.
     """
 
     levels: Levels
@@ -76,7 +76,7 @@ class Sum:
 
 @immutable
 class Pair:
-    """A comparison between fields of two processes, as `related` has it."""
+    """Compares fields of two processes. See `related`."""
 
     first: int
     second: int
@@ -120,7 +120,7 @@ class Some:
 
 @immutable
 class Never:
-    """The part, a `Pair` whose negation is no comparison, does not hold."""
+    """The negation of a `Pair`. Because of missing values, this is not itself a comparison."""
 
     part: Pair
 
@@ -140,22 +140,22 @@ def _of_all(parts: Sequence[Condition]) -> Iterator[tuple[int, Truth]]:
 
 
 def changed(states: NDArray[Any]) -> Truth:
-    """Shape of `states`: which differ from the one before; the first does not."""
+    """Which states differ from the previous one. The first does not."""
     changed = np.zeros(len(states), np.bool_)
     changed[1:] = states[1:] != states[:-1]
     return changed
 
 
 def changes(condition: Condition) -> Mapping[int, Truth]:
-    """Per process that the condition depends on, which states differ for it from the state before."""
-    found: dict[int, Truth] = {}
+    """For each process that the condition depends on, the states in which its inputs change."""
+    masks: dict[int, Truth] = {}
     for process, changed in condition.changes():
-        found[process] = found[process] | changed if process in found else changed
-    return found
+        masks[process] = masks[process] | changed if process in masks else changed
+    return masks
 
 
 def doubt(condition: Condition) -> str:
-    """Why the condition's totals may be wrong; empty where they are right."""
+    """Why the condition's totals may be wrong; empty if they are certain."""
     if isinstance(condition, All | Some):
         return next((reason for part in condition.parts if (reason := doubt(part))), "")
     return condition.doubt if isinstance(condition, Sum) else ""
@@ -163,7 +163,7 @@ def doubt(condition: Condition) -> str:
 
 @immutable
 class States:
-    """A field in every state of a process: its latest value, and whether it has one."""
+    """The latest value of a field in every state of a process, and whether it has one yet."""
 
     values: NDArray[Any]
     known: Truth
@@ -174,7 +174,7 @@ class States:
 
 
 def related(left: States, right: States, operator: str) -> Truth:
-    """The comparison state by state; without a value on one side only ``!=`` is true, on both only ``==``."""
+    """Compares two fields state by state. If one lacks a value, only ``!=`` is true; if both do, only ``==``."""
     truth: Truth = left.known & right.known & OPERATORS[operator](left.values, right.values)
     if operator == "==":
         truth |= ~left.known & ~right.known

@@ -1,8 +1,8 @@
-"""Cuts: global states of an execution, given by how many first events of each process they hold.
+"""Cuts: global states of an execution, given as the number of events that each process has executed.
 
-A cut is consistent if it holds, with every event, all that happened before it (Chandy and Lamport, "Distributed
+A cut is consistent if it contains everything that happened before each of its events (Chandy and Lamport, "Distributed
 Snapshots", TOCS 1985; Mattern, "Virtual Time and Global States of Distributed Systems", 1989). The consistent cuts form
-a lattice, so there is a largest one below any cut and a smallest one above it.
+a lattice, so every cut has a largest consistent one below it and a smallest one above it.
 """
 
 from __future__ import annotations
@@ -31,12 +31,11 @@ class Cut:
 
     Attributes
     ----------
-    counts: int64, shape (processes,). Fault events are outside of happens-before: their count decides nothing.
+    counts: int64, shape (processes,). Fault events are outside happens-before, so including them changes nothing.
 
     Raises
     ------
-    ValueError: for a count that is negative or larger than the number of the process's events, or a name that no
-        process has.
+    ValueError: if a count is negative or exceeds the number of the process's events, or if a process name is unknown.
     """
 
     order: HappensBefore
@@ -52,7 +51,7 @@ class Cut:
 
     @classmethod
     def of(cls, order: HappensBefore, counts: Mapping[str, int] | Sequence[int] | Int64) -> Cut:
-        """The cut with these counts, by process name (0 where a name is missing) or in the trace's order."""
+        """The cut with these counts, given in the trace's order of processes or by name. A missing name means 0."""
         if isinstance(counts, Mapping):
             _require_known(order, counts)
             counts = [counts.get(name, 0) for name in order.trace.processes]
@@ -60,12 +59,12 @@ class Cut:
 
     @classmethod
     def whole(cls, order: HappensBefore) -> Cut:
-        """Everything that was recorded."""
+        """The cut that contains every recorded event."""
         return cls(order, np.diff(order.program.starts))
 
     @classmethod
     def past(cls, order: HappensBefore, rows: Any) -> Cut:
-        """The smallest consistent cut with these events. O(rows x processes)."""
+        """The smallest consistent cut that contains these events. O(rows x processes)."""
         return cls(order, order.frontiers(rows).max(axis=0, initial=0))
 
     def __contains__(self, row: int) -> bool:
@@ -82,22 +81,22 @@ class Cut:
 
     @property
     def last(self) -> Int64:
-        """Rows of the last event of each process that has one in the cut, in order of processes."""
+        """The row of each process's last event in the cut, for the processes that have one."""
         some = np.flatnonzero(self.counts)
         rows: Int64 = self.order.program.rows[self.order.program.starts[some] + self.counts[some] - 1]
         return rows
 
     @cached_property
     def consistent(self) -> bool:
-        """Whether it holds all that happened before its events. O(p^2). See `doubtful`."""
+        """Whether the cut contains the past of all its events. O(p^2). See also `doubtful`."""
         return bool((self._needed <= self.counts).all())
 
     @cached_property
     def doubtful(self) -> Int64:
-        """Rows in the cut of which it is not known what precedes them: with any, `consistent` may be too kind."""
+        """The rows in the cut whose past is unknown. If there are any, `consistent` may wrongly be true."""
         rows = self.order.unordered
-        found: Int64 = rows[self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]]
-        return found
+        inside: Int64 = rows[self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]]
+        return inside
 
     @property
     def _needed(self) -> Int64:
@@ -108,15 +107,18 @@ class Cut:
 
     @property
     def offending(self) -> Edges:
-        """The messages received inside and sent outside: none exactly if the cut is consistent. O(edges)."""
+        """The messages sent outside the cut and received inside. A cut is consistent exactly if it has none.
+
+        O(edges).
+        """
         edges = self.order.edges()
         return _some(edges, ~self._holds(edges.sources) & self._holds(edges.targets))
 
     @property
     def in_flight(self) -> Edges:
-        """The messages sent inside and received outside, one for each receiver. O(edges). See `undelivered`.
+        """The messages sent inside the cut and received outside, once per receiver. O(edges). See also `undelivered`.
 
-        What arrives twice at one process is in flight until it arrives first.
+        A message that one process receives twice is in flight only until its first receipt.
         """
         edges = self.order.edges()
         flying = self._holds(edges.sources) & ~self._holds(edges.targets)
@@ -128,24 +130,24 @@ class Cut:
 
     @property
     def undelivered(self) -> Int64:
-        """Rows of sends inside that nobody ever received: lost before the cut, or in flight there."""
+        """The rows of sends in the cut that were never received. They were lost or are still in flight."""
         rows = self.order.messages.undelivered if self.order.recovered is None else np.empty(0, np.int64)
-        found: Int64 = rows[self._holds(rows)]
-        return found
+        inside: Int64 = rows[self._holds(rows)]
+        return inside
 
     def channels(self) -> Mapping[tuple[str, str], int]:
-        """How many messages were in flight from one process to another; channels without any are left out."""
+        """The number of messages in flight on each (sender, receiver) channel that has any."""
         names, process = self.order.trace.processes, self.order.trace.process
-        found = self.in_flight
-        ends = zip(process[found.sources].tolist(), process[found.targets].tolist(), strict=True)
+        edges = self.in_flight
+        ends = zip(process[edges.sources].tolist(), process[edges.targets].tolist(), strict=True)
         return {(names[a], names[b]): count for (a, b), count in sorted(Counter(ends).items())}
 
     def largest_below(self) -> Cut:
-        """The largest consistent cut that this one holds. O(p^2 log r), and O(p log r) for each step back."""
+        """The largest consistent cut within this one. O(p^2 log r), plus O(p log r) for each step back."""
         return self._rolled_back(np.empty(0, np.int64), np.zeros(len(self.counts) + 1, np.int64))
 
     def smallest_above(self) -> Cut:
-        """The smallest consistent cut that holds this one. O(p^2)."""
+        """The smallest consistent cut that contains this one. O(p^2)."""
         return Cut(self.order, np.maximum(self.counts, self._needed))
 
     def _rolled_back(self, stops: Int64, stop_starts: Int64) -> Cut:
@@ -173,12 +175,13 @@ def _some(edges: Edges, chosen: NDArray[np.bool_]) -> Edges:
 
 @dataclass(frozen=True)
 class RolledBack:
-    """How far one process has to go back.
+    """How far one process has to roll back.
 
     Attributes
     ----------
-    checkpoint: row of the checkpoint that it restarts from; None: its initial state, or, with `events` 0, no rollback.
-    checkpoints: how many of its checkpoints it passes over on the way, the one that it restarts from not counted.
+    checkpoint: the row of the checkpoint that it restarts from. None means its initial state, or no rollback if
+        `events` is 0.
+    checkpoints: how many later checkpoints it discards.
     events: how many events are undone.
     """
 
@@ -191,21 +194,21 @@ class RolledBack:
 def rollback_line(
     order: HappensBefore, checkpoints: Int64, failed: Sequence[str] | None = None
 ) -> tuple[Cut, tuple[RolledBack, ...]]:
-    """The recovery line: the latest consistent cut that processes can return to, and each one's distance to it.
+    """The recovery line, which is the latest consistent cut that processes can return to, and each one's rollback.
 
-    A failed process goes back to its last checkpoint at least; the others keep their present state unless they received
-    what was undone. Where rollbacks make rollbacks necessary down to the initial state, that is the domino effect
-    (Randell 1975; Elnozahy, Alvisi, Wang and Johnson, "A Survey of Rollback-Recovery Protocols in Message-Passing
-    Systems", ACM Computing Surveys 2002). O(c log c + p^2 log r), and O(p log r) for each step back.
+    A failed process goes back at least to its last checkpoint. The others keep their state unless they received a
+    message whose send was undone. Rollbacks can cascade down to the initial state, which is the domino effect (Randell
+    1975; Elnozahy, Alvisi, Wang and Johnson, "A Survey of Rollback-Recovery Protocols in Message-Passing Systems", ACM
+    Computing Surveys 2002). O(c log c + p^2 log r), plus O(p log r) for each step back.
 
     Parameters
     ----------
-    checkpoints: rows after which a process's state was saved.
-    failed: names of processes that lost their present state; None: all.
+    checkpoints: the rows after which a process's state was saved.
+    failed: the names of the processes that lost their state; None for all.
 
     Raises
     ------
-    ValueError: for a name that no process has.
+    ValueError: if a process name is unknown.
     """
     _require_known(order, failed or ())
     program, process = order.program, order.trace.process
@@ -226,7 +229,8 @@ def rollback_line(
         stops += mine
         starts.append(len(stops))
     if not stops:
-        stops, starts = [0], [0, *([1] * len(sizes))]  # the initial states: no stops at all would mean everywhere
+        # Stop at the initial states. An empty list would allow stopping anywhere.
+        stops, starts = [0], [0, *([1] * len(sizes))]
     line = Cut(order, present)._rolled_back(np.array(stops, np.int64), np.array(starts, np.int64))
     return line, tuple(_distance(order, line, p, saved, checkpoints) for p in range(len(sizes)))
 
@@ -241,10 +245,10 @@ def _distance(order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints
 
 
 def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
-    """The counts of every consistent cut from `low` to `high`, smaller ones first, each once.
+    """Yields the counts of every consistent cut from `low` to `high` once, in order of size.
 
-    There may be exponentially many: take as many as you can afford. Memory: two levels of the lattice. O(p^2) a cut.
-    Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991.
+    There may be exponentially many, so take only as many as you can afford. It keeps two levels of the lattice in
+    memory and takes O(p^2) per cut (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991).
     """
     order = low.order
     first, last = low.smallest_above(), high.largest_below()
@@ -255,7 +259,7 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
     needed: dict[tuple[int, int], Counts] = {}
 
     def enabled(cut: Counts, p: int) -> bool:
-        """Whether the next event of p has all its past in the cut."""
+        """Whether the cut contains the past of the next event of p."""
         key = (p, cut[p])
         if key not in needed:
             row = order.program.rows[order.program.starts[p] + cut[p]]
@@ -274,7 +278,7 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
 
 
 def count_consistent_cuts(low: Cut, high: Cut, limit: int = 100_000) -> int | None:
-    """How many consistent cuts there are from `low` to `high`; None where there are more than `limit`."""
+    """The number of consistent cuts from `low` to `high`; None if there are more than `limit`."""
     count = 0
     for count, _ in enumerate(consistent_cuts(low, high), 1):
         if count > limit:
@@ -283,11 +287,13 @@ def count_consistent_cuts(low: Cut, high: Cut, limit: int = 100_000) -> int | No
 
 
 def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
-    """Why a message may lead from outside of a cut to a receive inside of it (without a cut: from any event to any)
-    though it is not known as one, so that the cut may be inconsistent; empty where none can. O(n)."""
+    """Why an unmatched message may make a cut inconsistent; empty if none can. O(n).
+
+    Without a cut, it says why an unmatched message may link any two events.
+    """
     trace, messages = order.trace, order.messages
     if order.recovered is not None:
-        return ""  # vectors tell all that came before an event
+        return ""  # Vector clocks already give the whole past of each event.
     whole = np.ones(len(trace), np.bool_)
     inside = whole if cut is None else order.program.index < cut.counts[trace.process]
     outside = whole if cut is None else ~inside

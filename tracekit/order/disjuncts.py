@@ -1,4 +1,4 @@
-"""Conditions as disjunctions of conjunctions of local conditions, where they are such."""
+"""Rewrites a condition as a disjunction of conjunctions of local conditions, if that is possible."""
 
 from __future__ import annotations
 
@@ -11,18 +11,20 @@ Conjunction = dict[int, Truth]
 
 
 def disjuncts(condition: Condition, limit: int) -> list[Conjunction] | None:
-    """The condition as a disjunction of conjunctions of local conditions; None where it compares processes with each
-    other, adds, or would have more than `limit` disjuncts. Those that no state of some process fulfils are left out."""
+    """The condition's disjuncts, without those that some process never satisfies.
+
+    Returns None if the condition compares two processes, has a total, or would have more than `limit` disjuncts.
+    """
     if isinstance(condition, Local):
         return [{condition.process: condition.truth}] if condition.truth.any() else []
     if isinstance(condition, Number):
-        return _numbered(condition, limit)
+        return _expand_count(condition, limit)
     if isinstance(condition, Pair | Never | Sum):
         return None
     lists = [disjuncts(part, limit) for part in condition.parts]
     if isinstance(condition, Some):
-        found = [c for part in lists if part is not None for c in part]
-        return found if len(found) <= limit and None not in lists else None
+        union = [c for part in lists if part is not None for c in part]
+        return union if len(union) <= limit and None not in lists else None
     product: list[Conjunction] = [{}]
     for part in lists:
         if part is None or len(product) * len(part) > limit:
@@ -40,15 +42,15 @@ def _and(a: Conjunction, b: Conjunction) -> Conjunction | None:
     return out
 
 
-def _numbered(condition: Number, limit: int) -> list[Conjunction] | None:
-    """``count(...) >= k`` as: some k processes fulfil it; likewise the other comparisons."""
+def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
+    """Expands ``count(...) >= k`` into "some k processes satisfy it", and the other comparisons likewise."""
     n, k = len(condition.parts), condition.number
     least, most = {
         "==": (k, k), ">=": (k, n), ">": (k + 1, n), "<=": (0, k), "<": (0, k - 1), "!=": (0, n),
     }[condition.operator]  # fmt: skip
     if condition.operator == "!=":
         parts = [Number(condition.parts, ">", k), Number(condition.parts, "<", k)]
-        lists = [_numbered(part, limit) for part in parts]
+        lists = [_expand_count(part, limit) for part in parts]
         return None if None in lists else [c for part in lists if part is not None for c in part]
     least, most = max(least, 0), min(most, n)
     if least > most:

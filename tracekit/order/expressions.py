@@ -1,29 +1,29 @@
-"""The language of global predicates: text to a checked tree. Nothing is ever evaluated as code.
+"""Parses the language of global predicates into a checked tree. Nothing is ever evaluated as code.
 
     raft.role["n1"] == "leader" and raft.role["n2"] == "leader"
     count(raft.role == "leader") >= 2 and not raft.term["n1"] < raft.term["n2"]
-
     sum(shop.stock) + in_flight(shop.items) != 100
 
-A field of a process, ``raft.role["n1"]``, is the value that the process recorded last, ``None`` before it recorded any.
-Fields are compared (``== != < <= > >=``) with literals and with each other; ``and``, ``or``, ``not`` and brackets
-combine comparisons; a field that is true or false may stand alone. ``count(...)`` is how many processes fulfil what
-stands in it, where fields carry no process; it counts over the processes that ever recorded one of them, and is
-compared with a whole number.
+A field of a process, such as ``raft.role["n1"]``, is the last value that the process recorded, or ``None`` before the
+first. Fields are compared (``== != < <= > >=``) with literals and with each other. ``and``, ``or``, ``not`` and
+parentheses combine comparisons, and a Boolean field is a condition by itself.
 
-``up`` is a field that every process has: false from a recorded crash to the next restart, else true. Other fields keep
-their values through a crash, so a leader that is to be alive is ``raft.role["n1"] == "leader" and up["n1"]``, and
-``count(raft.role == "leader" and up) >= 2`` counts those. ``count`` with no other field counts over every process.
+``count(...)`` is the number of processes that satisfy the condition inside it, whose fields name no process. It ranges
+over the processes that ever recorded one of those fields, and is compared with an integer.
 
-Totals are sums of terms, with ``+``, ``-`` and whole factors, ``2 * in_flight("n1", "n2") - 1``, compared with a whole
-number or with each other. A term is
+Every process has the field ``up``, which is false from a recorded crash to the next restart. Other fields keep their
+values during a crash. So a live leader is ``raft.role["n1"] == "leader" and up["n1"]``, and ``count(raft.role ==
+"leader" and up) >= 2`` counts live leaders. With no other field, ``count`` ranges over all processes.
 
-- ``sum(FIELD)``: the latest values at all processes, added; what was not recorded yet counts 0;
-- ``FIELD["n1"]``: the latest value at one process; in a total, too, 0 before it was recorded;
-- ``in_flight()``: messages sent and not received; ``in_flight("n1", "n2")``: those from n1 to n2. A message to several
-  receivers counts once for each; one that is sent or received again counts once; one that never arrives stays in
-  flight from its send on; one whose send was not recorded is never in flight;
-- ``in_flight(FIELD)``: a numeric field of the sends of these messages, added; where it was not recorded it counts 0.
+Totals combine terms with ``+``, ``-`` and integer factors, as in ``2 * in_flight("n1", "n2") - 1``. They are compared
+with an integer or with each other. A term is one of these:
+
+- ``sum(FIELD)``: the sum of the latest values at all processes. A value that is not recorded yet counts as 0.
+- ``FIELD["n1"]``: the latest value at one process, which in a total is also 0 until it is recorded.
+- ``in_flight()``: the number of messages sent but not received. ``in_flight("n1", "n2")`` counts those from n1 to
+  n2. A message to several receivers counts once for each, and a duplicate counts once. One that never arrives stays
+  in flight forever, and one whose send is not recorded is never in flight.
+- ``in_flight(FIELD)``: the sum of a numeric field over the sends of those messages. A missing value counts as 0.
 """
 
 from __future__ import annotations
@@ -37,10 +37,10 @@ from typing import NoReturn, TypeVar
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
 
-LONGEST = 2_000
-"""Characters that an expression may have."""
-DEEPEST = 100
-"""Levels of brackets and ``not`` that it may have."""
+MAX_LENGTH = 2_000
+"""The maximum length of an expression, in characters."""
+MAX_DEPTH = 100
+"""The maximum nesting of parentheses and ``not``."""
 OPERATORS: dict[type[ast.cmpop], str] = {
     ast.Eq: "==",
     ast.NotEq: "!=",
@@ -51,16 +51,16 @@ OPERATORS: dict[type[ast.cmpop], str] = {
 }
 MIRRORED = {"==": "==", "!=": "!=", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
 UP = "up"
-"""The field that every process has: whether it is not crashed."""
-LARGEST = 2**53
-"""Factors and numbers of a total are smaller."""
+"""The field that every process has. It is false while the process is crashed."""
+MAX_NUMBER = 2**53
+"""The factors and constants of a total must be smaller than this."""
 Value = str | int | float | bool | None
 T = TypeVar("T")
 
 
 @immutable_value
 class Literal:
-    """A text, number, truth value or None."""
+    """A string, number, Boolean or None."""
 
     value: Value
     at: int
@@ -68,7 +68,7 @@ class Literal:
 
 @immutable_value
 class FieldOf:
-    """A recorded column at a process; inside `Count` at any (process is None)."""
+    """A recorded column at one process. Inside a `Count`, the process is None."""
 
     name: str
     process: str | None
@@ -77,7 +77,7 @@ class FieldOf:
 
 @immutable_value
 class Count:
-    """How many processes fulfil the body."""
+    """The number of processes that satisfy the body."""
 
     body: Expression
     at: int
@@ -90,10 +90,10 @@ class Term:
     Attributes
     ----------
     what: ``sum``, ``in_flight``, or ``field`` for the field of one process.
-    factor: what it is multiplied by.
-    field: the column; None: messages are counted.
-    process: of ``field``.
-    channel: of ``in_flight``: sender and receiver; None: all channels.
+    factor: its multiplier.
+    field: the column; None to count messages.
+    process: the process of a ``field``.
+    channel: the sender and receiver of an ``in_flight``; None for all channels.
     """
 
     what: str
@@ -106,25 +106,25 @@ class Term:
 
 @immutable_value
 class Total:
-    """Terms added to a constant."""
+    """A constant plus some terms."""
 
     terms: tuple[Term, ...]
     constant: int
     at: int
 
     def times(self, factor: int) -> Total:
-        """The total multiplied by a whole number."""
+        """The total multiplied by an integer."""
         terms = tuple(replace(term, factor=term.factor * factor) for term in self.terms)
         return Total(terms, self.constant * factor, self.at)
 
     def plus(self, other: Total) -> Total:
-        """Both totals, added."""
+        """The sum of both totals."""
         return Total(self.terms + other.terms, self.constant + other.constant, self.at)
 
 
 @immutable_value
 class Comparison:
-    """Two operands; a `Total`, a `Count` or a field stands left of a literal."""
+    """A comparison. If one operand is a literal, it is on the right."""
 
     operator: str
     left: FieldOf | Count | Total | Literal
@@ -134,7 +134,7 @@ class Comparison:
 
 @immutable_value
 class Combination:
-    """``and`` or ``or`` of parts, ``not`` of one."""
+    """The ``and`` or ``or`` of several parts, or the ``not`` of one."""
 
     operator: str
     parts: tuple[Expression, ...]
@@ -144,8 +144,8 @@ Expression = Comparison | Combination
 Operand = FieldOf | Count | Total | Literal
 
 
-def mistake(text: str, at: int, summary: str, *, want: str = "", help: str = "") -> NoReturn:
-    """Raises TK304, pointing at a place in the expression."""
+def raise_error(text: str, at: int, summary: str, *, want: str = "", help: str = "") -> NoReturn:
+    """Raises TK304, pointing at a position in the expression."""
     start = max(0, at - 50)
     shown = text[start : start + 100]
     raise TracekitError(
@@ -159,46 +159,45 @@ def mistake(text: str, at: int, summary: str, *, want: str = "", help: str = "")
 
 
 def parse(text: str) -> Expression:
-    """The tree of an expression.
+    """Parses an expression.
 
     Raises
     ------
-    TracekitError: TK304 with the column, for anything that the language does not have.
+    TracekitError: TK304 with the column, for anything that is not in the language.
     """
     return _read(text, lambda reader, node: reader.boolean(node, inside=False))
 
 
 def parse_condition(text: str) -> Expression:
-    """The tree of a condition on one process or event, as in ``count(...)``: its fields carry no process. Errors as in
-    `parse`."""
+    """Parses a condition on one process or event, whose fields name no process. Raises what `parse` raises."""
     return _read(text, lambda reader, node: reader.boolean(node, inside=True))
 
 
 def parse_total(text: str) -> Total:
-    """The tree of a total alone: ``sum(shop.stock) + in_flight()``. Errors as in `parse`."""
+    """Parses a total, such as ``sum(shop.stock) + in_flight()``. Raises what `parse` raises."""
     return _read(text, _Reader.total)
 
 
 def fields_of(expression: Expression) -> tuple[str, ...]:
-    """The distinct fields that an expression reads, in its order; those of messages in flight are not among them."""
+    """The distinct fields that an expression reads, in order of appearance, except those of messages in flight."""
     if isinstance(expression, Combination):
-        found = [name for part in expression.parts for name in fields_of(part)]
+        names = [name for part in expression.parts for name in fields_of(part)]
     else:
-        found = []
+        names = []
         for side in (expression.left, expression.right):
             if isinstance(side, FieldOf):
-                found.append(side.name)
+                names.append(side.name)
             elif isinstance(side, Count):
-                found += fields_of(side.body)
+                names += fields_of(side.body)
             elif isinstance(side, Total):
-                found += [term.field for term in side.terms if term.field is not None and term.what != "in_flight"]
-    return tuple(dict.fromkeys(found))
+                names += [term.field for term in side.terms if term.field is not None and term.what != "in_flight"]
+    return tuple(dict.fromkeys(names))
 
 
 def _read(text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
-    """What a rule of the grammar makes of the text."""
-    if len(text) > LONGEST:
-        mistake(text, LONGEST, f"the expression is longer than {LONGEST:,} characters")
+    """Parses the text with one rule of the grammar."""
+    if len(text) > MAX_LENGTH:
+        raise_error(text, MAX_LENGTH, f"the expression is longer than {MAX_LENGTH:,} characters")
     line = "".join(" " if c.isspace() else c for c in text)
     indent = len(line) - len(line.lstrip())
     try:
@@ -207,13 +206,13 @@ def _read(text: str, rule: Callable[[_Reader, ast.expr], T]) -> T:
             tree = ast.parse(line.lstrip(), mode="eval")
         return rule(_Reader(text, line.lstrip(), indent), tree.body)
     except SyntaxError as error:
-        if error.offset == 0:  # so says Python where something is missing at the end
+        if error.offset == 0:  # Python reports offset 0 if something is missing at the end.
             what = "it ends too early" if text.strip() else "it is empty"
-            mistake(text, len(text.rstrip()), f"the expression cannot be read: {what}", want=_EXAMPLE)
+            raise_error(text, len(text.rstrip()), f"the expression cannot be read: {what}", want=_EXAMPLE)
         place = indent + max(0, (error.offset or 1) - 1)
-        mistake(text, min(place, len(text)), f"the expression cannot be read: {error.msg}", want=_EXAMPLE)
+        raise_error(text, min(place, len(text)), f"the expression cannot be read: {error.msg}", want=_EXAMPLE)
     except (ValueError, RecursionError, MemoryError):
-        mistake(text, 0, "the expression cannot be read: it is nested too deeply or has forbidden characters")
+        raise_error(text, 0, "the expression cannot be read: it is nested too deeply or has forbidden characters")
 
 
 ALONE = 'raft.role == "leader"'
@@ -221,7 +220,7 @@ _EXAMPLE = 'raft.role["n1"] == "leader" and count(raft.role == "leader") >= 2'
 
 
 class _Reader:
-    """From Python's syntax tree to ours; everything that is not expected is refused."""
+    """Converts Python's syntax tree into ours, and rejects everything that it does not expect."""
 
     def __init__(self, text: str, line: str, indent: int) -> None:
         self.text = text
@@ -230,14 +229,14 @@ class _Reader:
         self.depth = 0
 
     def place(self, node: ast.AST) -> int:
-        # Python counts bytes of UTF-8.
+        # Python's offsets count UTF-8 bytes.
         return self.indent + len(self.line[: getattr(node, "col_offset", 0)].decode(errors="ignore"))
 
     def refuse(self, node: ast.AST, summary: str, want: str = "") -> NoReturn:
-        mistake(self.text, self.place(node), summary, want=want or _EXAMPLE)
+        raise_error(self.text, self.place(node), summary, want=want or _EXAMPLE)
 
     def boolean(self, node: ast.expr, inside: bool) -> Expression:
-        """A condition; `inside` of count fields carry no process."""
+        """Reads a condition. Fields `inside` a count name no process."""
         if isinstance(node, ast.BoolOp):
             operator = "and" if isinstance(node.op, ast.And) else "or"
             return Combination(operator, self.parts(node, node.values, inside))
@@ -254,16 +253,16 @@ class _Reader:
         return self.refuse(node, "this is not a condition", f"a comparison: {wanted}")
 
     def parts(self, node: ast.expr, values: list[ast.expr], inside: bool) -> tuple[Expression, ...]:
-        """The conditions that a combination is made of."""
+        """Reads the parts of a combination."""
         self.depth += 1
-        if self.depth > DEEPEST:
-            self.refuse(node, f"the expression is nested too deeply, over {DEEPEST} levels")
+        if self.depth > MAX_DEPTH:
+            self.refuse(node, f"the expression is nested too deeply, over {MAX_DEPTH} levels")
         parts = tuple(self.boolean(value, inside) for value in values)
         self.depth -= 1
         return parts
 
     def comparison(self, node: ast.Compare, inside: bool) -> Expression:
-        """One comparison, or a chain of them: ``1 <= count(...) <= 2``."""
+        """Reads one comparison, or a chain such as ``1 <= count(...) <= 2``."""
         operands = [self.operand(part, inside) for part in (node.left, *node.comparators)]
         parts: list[Expression] = []
         for left, operator, right, where in zip(operands, node.ops, operands[1:], node.comparators, strict=False):
@@ -274,7 +273,7 @@ class _Reader:
         return parts[0] if len(parts) == 1 else Combination("and", tuple(parts))
 
     def sides(self, name: str, left: Operand, right: Operand, where: ast.expr) -> Comparison:
-        """Totals, counts and fields to the left."""
+        """Builds a comparison with the total, count or field on the left."""
         if isinstance(left, Total) or isinstance(right, Total):
             return self.totals(name, left, right, where)
         if isinstance(right, Count) or (isinstance(left, Literal) and isinstance(right, FieldOf)):
@@ -287,7 +286,7 @@ class _Reader:
         return Comparison(name, left, right, left.at)
 
     def totals(self, name: str, left: Operand, right: Operand, where: ast.expr) -> Comparison:
-        """All terms to the left, a number to the right."""
+        """Builds a comparison with all terms on the left and a number on the right."""
         if isinstance(left, Literal):
             left, right, name = right, left, MIRRORED[name]
         assert not isinstance(left, Literal), "one of the two is a total"
@@ -299,47 +298,47 @@ class _Reader:
         return Comparison(name, Total(total.terms, 0, total.at), Literal(-total.constant, right.at), total.at)
 
     def summed(self, operand: Operand, where: ast.expr) -> Total:
-        """An operand as a total."""
+        """Converts an operand to a total."""
         if isinstance(operand, Total):
             return operand
         if isinstance(operand, FieldOf):
             if operand.process is None or operand.name == UP:
                 self.refuse(where, "this cannot be added", 'a numeric field: shop.stock["n1"]')
             return Total((Term("field", 1, operand.at, operand.name, operand.process),), 0, operand.at)
-        if isinstance(operand, Literal) and type(operand.value) is int and abs(operand.value) < LARGEST:
+        if isinstance(operand, Literal) and type(operand.value) is int and abs(operand.value) < MAX_NUMBER:
             return Total((), operand.value, operand.at)
         return self.refuse(
             where, "this cannot be added", "whole numbers, sum(...), in_flight(...), fields of a process"
         )
 
     def total(self, node: ast.expr) -> Total:
-        """A total that stands alone."""
+        """Reads a total on its own."""
         return self.summed(self.operand(node, inside=False), node)
 
     def arithmetic(self, node: ast.BinOp | ast.UnaryOp, inside: bool) -> Total:
-        """``+``, ``-``, and ``*`` with a whole number."""
+        """Reads ``+``, ``-``, or ``*`` with an integer."""
         if inside:
             self.refuse(node, "arithmetic is not supported here", ALONE)
         self.depth += 1
-        if self.depth > DEEPEST:
-            self.refuse(node, f"the expression is nested too deeply, over {DEEPEST} levels")
+        if self.depth > MAX_DEPTH:
+            self.refuse(node, f"the expression is nested too deeply, over {MAX_DEPTH} levels")
         if isinstance(node, ast.UnaryOp):
-            found = self.total(node.operand).times(-1 if isinstance(node.op, ast.USub) else 1)
+            total = self.total(node.operand).times(-1 if isinstance(node.op, ast.USub) else 1)
         else:
             left, right = self.total(node.left), self.total(node.right)
             if isinstance(node.op, ast.Mult):
                 if left.terms and right.terms:
                     self.refuse(node, "a term can only be multiplied by a whole number", '2 * in_flight("n1", "n2")')
-                found = right.times(left.constant) if right.terms else left.times(right.constant)
+                total = right.times(left.constant) if right.terms else left.times(right.constant)
             else:
-                found = left.plus(right if isinstance(node.op, ast.Add) else right.times(-1))
-        if any(abs(number) >= LARGEST for number in (found.constant, *(term.factor for term in found.terms))):
+                total = left.plus(right if isinstance(node.op, ast.Add) else right.times(-1))
+        if any(abs(number) >= MAX_NUMBER for number in (total.constant, *(term.factor for term in total.terms))):
             self.refuse(node, "the number is too large", "2 * in_flight()")
         self.depth -= 1
-        return replace(found, at=self.place(node))
+        return replace(total, at=self.place(node))
 
     def operand(self, node: ast.expr, inside: bool) -> Operand:
-        """A field, a count, a total or a literal."""
+        """Reads a field, a count, a total or a literal."""
         if isinstance(node, ast.Constant) and isinstance(node.value, str | int | float | bool | None):
             return Literal(node.value, self.place(node))
         if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.USub) and isinstance(node.operand, ast.Constant):
@@ -354,7 +353,7 @@ class _Reader:
         return self.field(node, inside)
 
     def field(self, node: ast.expr, inside: bool) -> FieldOf:
-        """A column, at a process unless inside of count."""
+        """Reads a field, which must name a process unless it is inside a count."""
         process = None
         if isinstance(node, ast.Subscript):
             if not (isinstance(node.slice, ast.Constant) and isinstance(node.slice.value, str)):
@@ -370,7 +369,7 @@ class _Reader:
             self.refuse(node, "a field has no process here", ALONE)
         if not inside and process is None:
             counted = f"count({name}) >= 1" if name == UP else f"count({name} == ...) >= 1"
-            mistake(
+            raise_error(
                 self.text,
                 self.place(node),
                 f"{name} needs a process",
@@ -380,7 +379,7 @@ class _Reader:
         return FieldOf(name, process, self.place(node))
 
     def name(self, node: ast.expr) -> str:
-        """The dotted name of a column."""
+        """Reads the dotted name of a column."""
         parts: list[str] = []
         while isinstance(node, ast.Attribute):
             parts.append(node.attr)
@@ -390,7 +389,7 @@ class _Reader:
         return ".".join([node.id, *reversed(parts)])
 
     def call(self, node: ast.Call, inside: bool) -> Count | Total:
-        """``count(condition)``, ``sum(FIELD)``, ``in_flight()``: nothing else can be called."""
+        """Reads ``count(condition)``, ``sum(FIELD)`` or ``in_flight()``. Nothing else can be called."""
         name = node.func.id if isinstance(node.func, ast.Name) else ""
         if name not in ("count", "sum", "in_flight"):
             self.refuse(node, "the only functions are count(...), sum(...) and in_flight(...)")
@@ -407,7 +406,7 @@ class _Reader:
         return self.one(Term("sum", 1, self.place(node), self.bare(node.args[0])))
 
     def in_flight(self, node: ast.Call) -> Total:
-        """``in_flight()``, ``in_flight("n1", "n2")``, ``in_flight(FIELD)``."""
+        """Reads ``in_flight()``, ``in_flight("n1", "n2")`` or ``in_flight(FIELD)``."""
         at = self.place(node)
         if not node.args:
             return self.one(Term("in_flight", 1, at))
@@ -421,7 +420,7 @@ class _Reader:
         return self.one(Term("in_flight", 1, at, self.bare(node.args[0])))
 
     def bare(self, node: ast.expr) -> str:
-        """The name of a field without a process."""
+        """Reads the name of a field without a process."""
         if not isinstance(node, ast.Name | ast.Attribute):
             self.refuse(node, "this must be a field without a process", "sum(shop.stock)")
         name = self.name(node)

@@ -1,13 +1,15 @@
 """Happens-before (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 1978).
 
-Never n x p clocks: one vector row per matched receive, and for each event the last receive at or before it at its
-process. An event e of process P, the idx(e)-th there, precedes f of another process where the row of f's last receive
-counts more than idx(e) events of P (Fidge 1988, Mattern 1989; direct dependency: Fowler & Zwaenepoel 1990). The rows
-are computed when first needed, and where they would be too large only the components asked for: with one process a
-request there may be 100,000.
+A vector clock for every event would take n x p memory. So only matched receives store a vector, and every event points
+to the last receive at or before it in its process. The i-th event of process P precedes an event f of another process
+if the vector of f's last receive counts more than i events of P (Fidge 1988, Mattern 1989; direct dependency: Fowler &
+Zwaenepoel 1990).
 
-Where no event has a message id, but vectors were recorded, receives are the events that came to know of foreign ones
-(`recovered`); such a receive may have several senders.
+The vectors are computed on first use. If they would be too large, only the requested components are computed, since a
+trace with one process per request may have 100,000 processes.
+
+If no event has a message id but vector clocks are recorded, the order is `recovered` from those. A receive is then any
+event that learned of other processes' events, and it may have several senders.
 """
 
 from __future__ import annotations
@@ -37,23 +39,23 @@ if TYPE_CHECKING:
 
 SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
 CAUSAL = "causal (vector clock)"
-"""Reason of an edge that was recovered from vectors."""
-CELLS = 1 << 28
-"""Components of vectors that are held at once where only some are asked for: 1 GiB."""
-WALKED = 32
-"""Of so many events the pasts are found one by one then."""
-MOST_CELLS = 1 << 31
-"""Components from which the whole vectors would take too much memory: 8 GiB."""
+"""The reason for an edge that was recovered from vector clocks."""
+MAX_HELD_COMPONENTS = 1 << 28
+"""The most vector components that are held at once if only some are needed (1 GiB)."""
+MAX_WALKS = 32
+"""In that case, the pasts of up to this many events are found by walking back from each."""
+MAX_COMPONENTS = 1 << 31
+"""The most components that the full vectors may have (8 GiB)."""
 
 
 @immutable
 class Edges:
-    """The edges between events of different processes that, with program order, generate happens-before.
+    """The edges between processes. Together with program order, they generate happens-before.
 
     Attributes
     ----------
-    sources, targets: int64, shape (m,): rows of senders and of receives, in the order of `HappensBefore.receives`.
-    origin: int8, shape (m,): `Origin` of each.
+    sources, targets: int64, shape (m,): the rows of the sends and receives, in the order of `HappensBefore.receives`.
+    origin: int8, shape (m,): the `Origin` of each edge.
     """
 
     sources: Rows
@@ -66,19 +68,18 @@ class Edges:
 
 @immutable
 class HappensBefore:
-    """The strict partial order over the events of one trace. Events are given by row, singly or as arrays.
+    """The strict partial order over the events of one trace. Methods take rows, singly or as arrays.
+
+    Fault events are outside the order: they precede nothing, and nothing precedes them.
 
     Attributes
     ----------
-    receives: int64, shape (r,): rows of receives that have a sender, process after process in program order.
-    starts: int64, shape (processes + 1,): where each process's receives begin in `receives`.
-    last_receive: int32, shape (n,): index into `receives` of the last one at or before each event at its process;
-        -1 where there is none.
-    clocks: int32, shape (r,): their Lamport timestamps; 0 where a cycle hides them.
-    ordered: int64, shape (processes,): first receive of each process that a cycle keeps from being ordered.
-    recovered: where the order was recovered from recorded vectors, what they said; else None.
-
-    Fault events are outside: they precede nothing and nothing precedes them.
+    receives: int64, shape (r,): the rows of the receives that have a sender, sorted by process and program order.
+    starts: int64, shape (processes + 1,): where each process begins in `receives`.
+    last_receive: int32, shape (n,): for each event, the index of its process's last receive at or before it, or -1.
+    clocks: int32, shape (r,): the receives' Lamport timestamps; 0 if a cycle makes one undefined.
+    ordered: int64, shape (processes,): each process's first receive that a cycle keeps from being ordered.
+    recovered: what the recorded vector clocks say, if the order comes from them.
     """
 
     trace: Trace
@@ -96,15 +97,15 @@ class HappensBefore:
 
     @classmethod
     def of(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
-        """O(n) time and memory; from recorded vectors O(n p) time and O(r p) memory for r receives and p processes.
+        """Builds the order in O(n), or from recorded vectors in O(n p) time and O(r p) memory for r receives.
 
-        Message ids win where any is recorded: then recorded vectors are judged (clock.vector) and not believed.
+        Message ids win if any is recorded. Recorded vectors are then checked (clock.vector) instead of trusted.
         """
         if trace.components and trace.lists("vclock") is not None and not messages.identified:
-            found = recover(trace, program)
+            recovered = recover(trace, program)
             return cls(
-                trace, program, messages, found.joins, found.starts, found.last_join, found.vectors[:, -1],
-                found.starts[1:], found,
+                trace, program, messages, recovered.joins, recovered.starts, recovered.last_join,
+                recovered.vectors[:, -1], recovered.starts[1:], recovered,
             )  # fmt: skip
         starts, receives, last_receive = program.last_of(trace.process, messages.send_of >= 0)
         ordered = np.zeros(len(trace.processes), np.int64)
@@ -112,72 +113,71 @@ class HappensBefore:
         return replace(order, clocks=order._components(np.empty(0, np.int64))[:, 0])
 
     def _components(self, processes: Rows) -> NDArray[np.int32]:
-        """Shape (r, k + 1): how many first events of k processes are in each receive's past, itself included; last its
-        Lamport timestamp. O(r k)."""
+        """Shape (r, k + 1): each receive's vector for k processes, followed by its Lamport timestamp. O(r k)."""
         column = np.full(len(self.trace.processes), -1, np.int32)
         column[processes] = np.arange(len(processes))
-        found = np.zeros((len(self.receives), len(processes) + 1), np.int32)
-        kernels("order", work=found.size).vector_rows(
+        vectors = np.zeros((len(self.receives), len(processes) + 1), np.int32)
+        kernels("order", work=vectors.size).vector_rows(
             self.receives, self.messages.send_of[self.receives], self.starts, self.trace.process, self.program.index,
-            self.last_receive, column, found, self.ordered,
+            self.last_receive, column, vectors, self.ordered,
         )  # fmt: skip
-        return found
+        return vectors
 
     @cached_property
     def vectors(self) -> NDArray[np.int32]:
-        """Shape (r, processes + 1): the receives' vectors, and in the last column their Lamport timestamps. O(r p).
+        """Shape (r, processes + 1): each receive's vector, followed by its Lamport timestamp. O(r p).
 
         Raises
         ------
-        MemoryError: where they would take more than 8 GiB, or half of the memory.
+        MemoryError: if they would take more than 8 GiB, or half of the machine's memory.
         """
         if self.recovered is not None:
             return self.recovered.vectors
         processes = len(self.trace.processes)
-        if len(self.receives) * processes > min(MOST_CELLS, installed() // 8):
+        if len(self.receives) * processes > min(MAX_COMPONENTS, installed() // 8):
             raise MemoryError(f"vector clocks of {processes:,} processes at {len(self.receives):,} receives")
         return self._components(np.arange(processes))
 
     @property
     def _wide(self) -> bool:
-        """Whether all vectors are too many to compute for a question about some."""
-        return self.recovered is None and len(self.receives) * len(self.trace.processes) > CELLS
+        """Whether the full vectors are too large to compute for a question about a few events."""
+        return self.recovered is None and len(self.receives) * len(self.trace.processes) > MAX_HELD_COMPONENTS
 
     def _known(self, receive: Rows, process: Rows) -> Rows:
-        """How many first events of a process each receive has in its past, pair by pair."""
+        """For each pair of a receive and a process, the number of that process's events in the receive's past."""
         if not self._wide:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
         asked, which = factorize(process)
-        if len(asked) > WALKED and len(few := unique(receive)) <= WALKED:
+        if len(asked) > MAX_WALKS and len(few := unique(receive)) <= MAX_WALKS:
             return self.frontiers(self.receives[few])[np.searchsorted(few, receive), process]
         which = which.reshape(process.shape)
-        found, width = np.zeros(process.shape, np.int64), max(1, CELLS // len(self.receives))
+        counts, width = np.zeros(process.shape, np.int64), max(1, MAX_HELD_COMPONENTS // len(self.receives))
         for start in range(0, len(asked), width):
             here = (which >= start) & (which < start + width)
-            found[here] = self._components(asked[start : start + width])[receive[here], which[here] - start]
-        return found
+            counts[here] = self._components(asked[start : start + width])[receive[here], which[here] - start]
+        return counts
 
     @cached_property
     def unordered(self) -> Rows:
-        """Rows of events of which it is not known what precedes them at other processes.
+        """The rows of the events whose past at other processes is unknown.
 
-        They are on a cycle of messages or after one; or, where the order is recovered from vectors, they have none or
-        one that contradicts others. What `precedes` tells of them is true, but may not be all.
+        They lie on or after a cycle of messages. If the order is recovered from vectors, they have no vector or one
+        that contradicts others. What `precedes` says about them is true, but may be incomplete.
         """
         return np.flatnonzero(self._unordered)
 
     @cached_property
     def _unordered(self) -> NDArray[np.bool_]:
-        found: NDArray[np.bool_] = self.last_receive >= self.ordered[self.trace.process]
+        unordered: NDArray[np.bool_] = self.last_receive >= self.ordered[self.trace.process]
         if self.recovered is not None:
-            found[self.recovered.impossible] = True
-            found[self.recovered.silent] = True
-        return found
+            unordered[self.recovered.impossible] = True
+            unordered[self.recovered.silent] = True
+        return unordered
 
     @cached_property
     def words(self) -> Statement:
-        """What the order rests on: ``order: message ids``, ``order: vector clocks (541 causal edges, ...)``."""
+        """Says where the order comes from: ``order: message ids`` or ``order: vector clocks (...)``."""
         return Statement(Assumed.ORDER, f"order: {self._describe_edges()}")
 
     def _describe_edges(self) -> str:
@@ -197,24 +197,24 @@ class HappensBefore:
 
     @cached_property
     def _sources(self) -> tuple[Rows, Rows]:
-        """Senders' rows, receive after receive, and where each receive's begin: shape (receives + 1,)."""
+        """The rows of the senders, sorted by receive, and where each receive begins in them (receives + 1 offsets)."""
         if self.recovered is not None:
             return self.recovered.sources, self.recovered.source_starts
         return self.messages.send_of[self.receives], np.arange(len(self.receives) + 1)
 
     def edges(self) -> Edges:
-        """Every edge from a sender to a receive, with where it comes from. O(edges)."""
+        """Every edge from a sender to a receive, with its origin. O(edges)."""
         sources, starts = self._sources
         targets = np.repeat(self.receives, np.diff(starts))
         return Edges(sources, targets, np.full(len(sources), self.origin, np.int8))
 
     @property
     def origin(self) -> Origin:
-        """Where the edges come from; one trace has edges of one origin."""
+        """Where the edges come from. All edges of a trace have the same origin."""
         return self.messages.origin if self.recovered is None else Origin.CAUSAL
 
     def precedes(self, first: Any, second: Any) -> NDArray[np.bool_]:
-        """Whether `first` strictly happens before `second`, element by element. O(1) a pair once vectors are there."""
+        """Whether `first` happens strictly before `second`, elementwise. O(1) per pair once the vectors exist."""
         first, second = np.asarray(first), np.asarray(second)
         p, index = self.trace.process, self.program.index
         same = p[first] == p[second]
@@ -229,9 +229,10 @@ class HappensBefore:
         return before
 
     def concurrent(self, first: Any, second: Any) -> NDArray[np.bool_]:
-        """Whether neither precedes the other and they are not the same event, element by element.
+        """Whether two events are distinct and neither precedes the other, elementwise.
 
-        False where it is not known: between processes, where one of the two is `unordered`. Faults are outside.
+        It is false for events of different processes if one is `unordered`, since then it is unknown. A fault is
+        concurrent with everything.
         """
         first, second = np.asarray(first), np.asarray(second)
         fault = self.trace.kind == Kind.FAULT
@@ -240,15 +241,15 @@ class HappensBefore:
         return apart & ~self.precedes(first, second) & ~self.precedes(second, first)
 
     def frontiers(self, rows: Any) -> NDArray[np.int64]:
-        """int64, shape (k, processes): how many first events of each process are in each row's past, itself included.
+        """int64, shape (k, processes): the vector timestamp of each row. O(k p).
 
-        This is the vector timestamp of the event. O(k p).
+        It counts the events of each process in the row's past, including the row itself.
         """
         rows = np.atleast_1d(np.asarray(rows, np.int64))
         receive = self.last_receive[rows]
         known = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
-        if self._wide and len(rows) <= WALKED and "vectors" not in vars(self):
+        if self._wide and len(rows) <= MAX_WALKS and "vectors" not in vars(self):
             run, sends = kernels("order", work=4 * len(self.receives)), self._sources[0]
             for k in np.flatnonzero(known):
                 run.frontier(
@@ -260,8 +261,10 @@ class HappensBefore:
         return out
 
     def lamport(self, rows: Any) -> NDArray[np.int64]:
-        """Lamport timestamps, from 1: the length of the longest chain that ends in each event; 0 for faults, and where
-        a cycle hides it."""
+        """The Lamport timestamp of each row: the length of the longest causal chain that ends in it.
+
+        It starts at 1, and is 0 for faults and for events on or after a cycle.
+        """
         rows = np.asarray(rows, np.int64)
         fault = self.trace.kind[rows] == Kind.FAULT
         receive = self.last_receive[rows]
@@ -275,17 +278,16 @@ class HappensBefore:
         return np.where(hidden | fault, 0, clock)
 
     def past(self, row: int) -> Rows:
-        """Rows of all events that happen before one, process after process in program order. O(size).
+        """The rows of all events that happen before one event, sorted by process and program order. O(size).
 
-        `linearized` brings them into an order that respects happens-before; `frontiers` says in O(processes) how many
-        there are of each process.
+        `linearized` sorts them causally, and `frontiers` counts them in O(processes).
         """
         frontier = self.frontiers(row)[0]
         frontier[self.trace.process[row]] -= 1
         return self._between(np.zeros(len(frontier), np.int64), frontier)
 
     def future(self, row: int) -> Rows:
-        """Rows of all events that one happens before, process after process in program order. O(size + r)."""
+        """The rows of all events that happen after one event, sorted by process and program order. O(size + r)."""
         own, place = int(self.trace.process[row]), int(self.program.index[row])
         high = np.diff(self.program.starts)
         low = high.copy()
@@ -295,15 +297,15 @@ class HappensBefore:
         return self._between(low, high)
 
     def _between(self, low: NDArray[np.int64], high: NDArray[np.int64]) -> Rows:
-        """Rows of each process's events from the low-th to before the high-th, faults left out."""
+        """The rows of each process's events from position `low` up to but excluding `high`, without faults."""
         parts = [self.program.of_process(p)[low[p] : high[p]] for p in range(len(low))]
         rows = np.concatenate([np.empty(0, np.int64), *parts])
         return rows[self.trace.kind[rows] != Kind.FAULT] if self._faults else rows
 
     def linearized(self, rows: Any) -> Rows:
-        """The rows in an order that respects happens-before: by Lamport timestamp, then by process. O(k log k).
+        """Sorts rows in an order that respects happens-before: by Lamport timestamp, then by process. O(k log k).
 
-        Events whose timestamp a cycle hides come last, each process's in program order.
+        Events on or after a cycle come last, in program order.
         """
         chosen: Rows = np.asarray(rows, np.int64)
         clock = self.lamport(chosen)
@@ -315,10 +317,10 @@ class HappensBefore:
         return bool((self.trace.kind == Kind.FAULT).any())
 
     def path(self, first: int, second: int) -> Rows:
-        """Rows of a chain from one event to another with the fewest messages; empty where none leads there.
+        """The rows of a causal chain with the fewest messages from one event to another; empty if there is none.
 
-        The chain holds both events, and the send and the receive of each message; steps within a process are implied.
-        O(messages between them) a message of the chain.
+        The chain has both events and the send and receive of each message. Steps within a process are implied. It takes
+        O(messages between them) for each message of the chain.
         """
         if not bool(self.precedes(first, second)):
             return np.empty(0, np.int64)
@@ -328,7 +330,7 @@ class HappensBefore:
         return self._fewest_messages(int(first), int(second), receives, sends)
 
     def _edges_between(self, first: int, second: int) -> tuple[Rows, Rows]:
-        """Receives that are in the past of `second` (or are it), each with a send that is `first` or after it."""
+        """The receives at or before `second` whose sends are at or after `first`, and those sends."""
         edges = self.edges()
         frontier = self.frontiers(second)[0]
         early = self.program.index[edges.targets] < frontier[self.trace.process[edges.targets]]
@@ -337,7 +339,7 @@ class HappensBefore:
         return receives[after], sends[after]
 
     def _fewest_messages(self, first: int, second: int, receives: Rows, sends: Rows) -> Rows:
-        """Breadth first over receives: the fewest messages from `first` to `second`."""
+        """Finds the chain with the fewest messages by a breadth-first search over receives."""
         process, index = self.trace.process, self.program.index
         levels = [
             (np.flatnonzero((process[sends] == process[first]) & (index[sends] >= index[first])), np.empty(0, np.int64))
@@ -351,7 +353,7 @@ class HappensBefore:
             ]
             if len(arrived):
                 break
-            # The earliest receive of this level at each process reaches most.
+            # At each process, the earliest receive of this level reaches the most.
             best: dict[int, int] = {}
             for i in current[order_by(index[receives[current]])].tolist():
                 best.setdefault(int(process[receives[i]]), i)
@@ -359,26 +361,29 @@ class HappensBefore:
             parent[list(best)] = list(best.values())
             via = parent[process[sends]]
             follows = ~seen & (via >= 0) & (index[sends] >= index[receives[np.maximum(via, 0)]])
-            found = np.flatnonzero(follows)
-            if not len(found):
+            reached = np.flatnonzero(follows)
+            if not len(reached):
                 return np.array([first, second], np.int64)
-            seen[found] = True
-            levels.append((found, via[found]))
+            seen[reached] = True
+            levels.append((reached, via[reached]))
         chain = [second]
         at = int(arrived[0])
-        for found, via in reversed(levels):
+        for reached, via in reversed(levels):
             if chain[-1] != receives[at]:
                 chain.append(int(receives[at]))
             chain.append(int(sends[at]))
             if len(via):
-                at = int(via[np.searchsorted(found, at)])
+                at = int(via[np.searchsorted(reached, at)])
         if chain[-1] != first:
             chain.append(first)
         return np.array(chain[::-1], np.int64)
 
     def reason(self, first: int, second: int) -> str:
-        """Why one event comes before another: ``message 207``, ``same process``, ``causal (vector clock)``, ``happens
-        before``; else ``after``, ``concurrent`` or ``order unknown``."""
+        """Describes how two events are related.
+
+        If the first precedes the second: ``message 207``, ``same process``, ``causal (vector clock)`` or ``happens
+        before``. Otherwise: ``after``, ``concurrent`` or ``order unknown``.
+        """
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
@@ -388,7 +393,7 @@ class HappensBefore:
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
 
     def senders(self, row: int) -> Rows:
-        """Rows of the events that an edge leads from to this one."""
+        """The rows of the events that have an edge to this one."""
         at = int(self.last_receive[row])
         if at < 0 or self.receives[at] != row:
             return np.empty(0, np.int64)
@@ -404,17 +409,17 @@ class HappensBefore:
 
     @property
     def cycle(self) -> Rows:
-        """The first of the `cycles`; empty where there is none."""
+        """The first of the `cycles`; empty if there is none."""
         return self.cycles[0] if self.cycles else np.empty(0, np.int64)
 
     @cached_property
     def cycles(self) -> tuple[Rows, ...]:
-        """Rows of cycles that share no process: receives that wait for each other, each followed by the send that it
-        needs. Cycles behind these are not told from what waits for them. O(processes).
+        """Cycles that share no process, as rows: each waiting receive, followed by the send that it needs.
 
-        A cycle means that ids, or the order within a process, were recorded wrongly: no execution has one.
+        A cycle that lies after another is not reported separately. No real execution has a cycle, so one means that ids
+        or program order were recorded wrongly. O(processes).
         """
-        found: list[Rows] = []
+        cycles: list[Rows] = []
         walk_of: dict[int, int] = {}
         for start in np.flatnonzero(self.ordered < self.starts[1:]).tolist():
             chain: list[int] = []
@@ -427,11 +432,11 @@ class HappensBefore:
                 chain += [receive, send]
                 p = int(self.trace.process[send])
             if walk_of[p] == start:
-                found.append(np.array(chain[seen[p] :], np.int64))
-        return tuple(found)
+                cycles.append(np.array(chain[seen[p] :], np.int64))
+        return tuple(cycles)
 
     def to_networkx(self) -> nx.DiGraph[str]:
-        """Events by public name, edges with their reason: ``same process``, ``message 207``, ...; for small traces."""
+        """A graph of named events whose edges have a reason, such as ``message 207``. Use it for small traces."""
         import networkx as nx
 
         graph: nx.DiGraph[str] = nx.DiGraph()

@@ -1,7 +1,8 @@
-"""Hybrid logical clocks: validated against the order of events, never taken as proof of it.
+"""Validates hybrid logical clocks against happens-before. They are never used as evidence of order.
 
-A timestamp is a pair (l, c), compared as pairs: l is the largest physical reading heard of, c counts events that share
-it (Kulkarni, Demirbas, Madappa, Avva and Leone, "Logical Physical Clocks", OPODIS 2014).
+A timestamp is a pair (l, c), compared lexicographically. l is the largest physical time that the process has heard of,
+and c counts the events that share it (Kulkarni, Demirbas, Madappa, Avva and Leone, "Logical Physical Clocks", OPODIS
+2014).
 """
 
 from __future__ import annotations
@@ -21,24 +22,24 @@ class HybridError(IntEnum):
 
     NONE = 0
     NOT_LATER = 1
-    """Not larger than the timestamp before it at its process, or than its sender's."""
+    """The timestamp is not larger than its process's previous one, or than its sender's."""
     BEHIND_CLOCK = 2
     """l is smaller than the process's own physical reading at the event."""
     AHEAD = 3
-    """l is larger than that reading and than every l that came before: no clock has shown it."""
+    """l exceeds that reading and every earlier l, so no clock has shown it."""
     WRONG_COUNT = 4
-    """c is not what the algorithm gives: one more than the largest c that came with the same l, or 0 with a new l."""
+    """c is wrong. It must be one more than the largest earlier c with the same l, or 0 for a new l."""
 
 
 def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, present: Bool) -> Int64:
-    """Shape (n,): of the timestamp before at the event's process and its senders', the row with the largest; else -1.
+    """Shape (n,): the row with the largest timestamp among each event's predecessor and senders, or -1.
 
-    O(n), and O(edges log edges) where events may have several senders.
+    O(n), plus O(edges log edges) if events can have several senders.
 
     Parameters
     ----------
-    physical, logical: shape (n,), the halves l and c of each timestamp.
-    present: shape (n,), which events have one. Events without, and faults, are passed over.
+    physical, logical: shape (n,): the parts l and c of each timestamp.
+    present: shape (n,): which events have a timestamp. Other events, and faults, are skipped.
     """
     trace, program = order.trace, order.program
     present = present & (trace.kind != Kind.FAULT)
@@ -69,16 +70,16 @@ def _less(physical: Int64, logical: Int64, first: Int64, second: Int64) -> Bool:
 def hybrid_errors(
     cause: Int64, physical: Int64, logical: Int64, present: Bool, reading: Int64, readable: Bool
 ) -> NDArray[np.int8]:
-    """Shape (n,): the first `HybridError` that holds of each event's timestamp. O(n).
+    """Shape (n,): the first `HybridError` that applies to each event's timestamp. O(n).
 
-    Only its largest cause is looked at, so that an error shows where it arises. A process's first timestamp may count
-    from anywhere.
+    An event is compared only with its largest cause, so each error is reported where it arises. A process's first
+    timestamp may have any count.
 
     Parameters
     ----------
-    cause: shape (n,), from `largest_causes`.
-    physical, logical, present: shape (n,), as there; l in the unit of `reading`.
-    reading, readable: shape (n,), the process's physical clock at the event, and where it is known.
+    cause: shape (n,): the result of `largest_causes`.
+    physical, logical, present: shape (n,): as for `largest_causes`, with l in the unit of `reading`.
+    reading, readable: shape (n,): the process's physical clock at each event, and whether it is known.
     """
     errors = np.zeros(len(present), np.int8)
     has, readable = present & (cause >= 0), present & readable

@@ -1,4 +1,4 @@
-"""Messages in flight: sent, and not received yet."""
+"""Messages in flight, which have been sent but not yet received."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class Flights:
-    """Every message whose send was recorded, once for each receiver.
+    """Every message with a recorded send, once for each receiver.
 
     Attributes
     ----------
-    sends: int64, shape (m,): rows of the sends.
-    receives: int64, shape (m,): row of the receiver's first receive; -1 where it never arrived.
-    receivers: int64, shape (m,): the receiver's process; -1 where it never arrived and is not named.
-    doubt: why these may not be all, or not the right ones; empty where they are.
+    sends: int64, shape (m,): the row of the send.
+    receives: int64, shape (m,): the row of the receiver's first receive; -1 if the message never arrived.
+    receivers: int64, shape (m,): the receiving process; -1 if the message never arrived and names none.
+    doubt: why the list may be incomplete or wrong; empty if it is certain.
     """
 
     sends: Int64
@@ -31,10 +31,10 @@ class Flights:
 
 
 def flights(order: HappensBefore) -> Flights:
-    """O(n); O(m log m) for messages sent or received again.
+    """Lists the messages. O(n), or O(m log m) for duplicates.
 
-    A message that one process sends again under the same id to the same receiver flies once: from its first send to
-    its first receive.
+    A message that a process resends with the same id to the same receiver counts once, from its first send to its first
+    receive.
     """
     trace, messages = order.trace, order.messages
     arrived = messages.send_of >= 0
@@ -55,7 +55,7 @@ def flights(order: HappensBefore) -> Flights:
 
 
 def _sent_again(order: HappensBefore, to: Int64) -> Int64:
-    """Rows of sends under an id that the same process had sent to the same receiver before."""
+    """The rows of sends that repeat an earlier send with the same id, sender and receiver."""
     messages, process = order.messages, order.trace.process
     rows = messages.sends
     times = np.bincount(messages.identity[rows], minlength=1)

@@ -1,4 +1,4 @@
-"""Matching: which receives belong to which send (multicast, duplicates, lost and orphaned messages told apart)."""
+"""Matches receives to sends, and distinguishes multicast, duplicate, lost and orphaned messages."""
 
 from __future__ import annotations
 
@@ -17,33 +17,32 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 NOBODY = -1
-"""Code of a peer that was not recorded: the message may be for, or from, any process."""
+"""The code of a peer that is not recorded, and so may be any process."""
 
 
 class Origin(IntEnum):
-    """How it is known that an edge leads from one event to another."""
+    """The evidence for an edge between two events."""
 
     DECLARED = 0
-    """Both carry the same message id."""
+    """Both events carry the same message id."""
     MATCHED = 1
-    """The k-th send and the k-th receive of a channel that is declared FIFO and reliable."""
+    """They are the k-th send and the k-th receive on a channel that is declared FIFO and reliable."""
     CAUSAL = 2
-    """Inferred from recorded vectors."""
+    """The edge is inferred from recorded vector clocks."""
 
 
 @immutable
 class Messages:
-    """Sends and receives of one trace, joined by message id, or by their places on declared channels.
+    """The sends and receives of one trace, matched by message id or by position on declared channels.
 
     Attributes
     ----------
-    send_of: int64, shape (n,): row of the send that a receive belongs to; -1 for a receive without one, and for
-        other events.
-    identity: int64, shape (n,): message ids made dense; -1 where a row has none.
-    ambiguous: rows of receives whose id was sent by several processes: no send can be told.
-    resent: rows of receives whose id one process sent several times.
-    origin: how receives were joined with sends.
-    doubtful: how many sends and receives were not joined by their places, because others before them may be missing.
+    send_of: int64, shape (n,): the row of each receive's send; -1 for unmatched receives and all other events.
+    identity: int64, shape (n,): dense message ids; -1 for rows without one.
+    ambiguous: the rows of receives whose id several processes sent, so that their send is unknown.
+    resent: the rows of receives whose id one process sent several times.
+    origin: how receives were matched.
+    doubtful: how many sends and receives were not matched by position, because earlier ones may be missing.
     """
 
     trace: Trace
@@ -71,7 +70,7 @@ class Messages:
 
     @cached_property
     def nameless(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """Rows of sends, and of receives, that do not tell which message they are about: they carry no id."""
+        """The rows of the sends, and of the receives, that have no message id."""
         return self._without_id(Kind.SEND, len(self.sends)), self._without_id(Kind.RECEIVE, len(self.receives))
 
     def _without_id(self, kind: Kind, named: int) -> NDArray[np.int64]:
@@ -82,12 +81,12 @@ class Messages:
     @cached_property
     def orphans(self) -> NDArray[np.int64]:
         """Rows of receives whose message nobody sent."""
-        found = self.receives[self.send_of[self.receives] < 0]
-        return np.setdiff1d(found, self.ambiguous, assume_unique=True)
+        unmatched = self.receives[self.send_of[self.receives] < 0]
+        return np.setdiff1d(unmatched, self.ambiguous, assume_unique=True)
 
     @cached_property
     def undelivered(self) -> NDArray[np.int64]:
-        """Rows of sends that no receive belongs to: lost, or in flight at the end."""
+        """The rows of sends without a receive. They were lost, or still in flight at the end."""
         received = np.zeros(len(self.trace), np.bool_)
         matched = self.send_of[self.send_of >= 0]
         received[matched] = True
@@ -98,8 +97,10 @@ class Messages:
 
     @cached_property
     def repeated(self) -> NDArray[np.int64]:
-        """Rows of receives that took a message again that the same process had received before. O(n log n) on ids
-        that were received more than once, O(n) on the others."""
+        """The rows of receives of a message that the same process had already received.
+
+        O(n log n) for ids that were received more than once, and O(n) for the rest.
+        """
         rows = self.receives
         times = np.zeros(int(self.identity.max(initial=-1)) + 1, np.int8)
         if kernels("order", work=len(rows)).times_taken(rows, self.identity, times) < 2:
@@ -115,8 +116,10 @@ class Messages:
 
     @cached_property
     def uncertain(self) -> NDArray[np.int64]:
-        """Rows of receives whose message was sent several times by one process in such a way that it is not known which
-        of these sends arrived. `send_of` has the earliest: right as an order, not as a time. O(m log m)."""
+        """The rows of receives that could belong to any of several sends by one process. O(m log m).
+
+        `send_of` gives the earliest of them, which is right for ordering but not for timing.
+        """
         rows = self.resent
         if not len(rows):
             return rows
@@ -129,7 +132,8 @@ class Messages:
             key = self.identity[rows] * wide + receiver + 2
             at = np.minimum(np.searchsorted(codes, key), len(codes) - 1)
             possible += np.where(codes[at] == key, counts[at], 0)
-        several: NDArray[np.int64] = rows[possible != 1]  # one: a multicast that was written as a send a receiver
+        # Exactly one candidate means a multicast that was logged as one send per receiver.
+        several: NDArray[np.int64] = rows[possible != 1]
         return several
 
     def name(self, row: int) -> str:
@@ -139,16 +143,17 @@ class Messages:
 
 
 def match(trace: Trace, program: ProgramOrder) -> Messages:
-    """Joins sends and receives by message id; where no row has one and channels are declared FIFO and reliable, the
-    k-th send with the k-th receive between two processes. O(n); O(m log m) for m messages without ids.
+    """Matches receives to sends by message id. O(n), or O(m log m) for m messages without ids.
 
-    A message sent again by the same process belongs, for the sake of order, to its earliest send that fits the
-    receiver: whichever copy arrived, that send came before. An id sent by several processes is ambiguous and
-    matches nothing.
+    If no row has an id and channels are declared FIFO and reliable, it matches the k-th send with the k-th receive
+    between two processes.
+
+    A resent message is matched to its earliest send that fits the receiver, since that send came first whichever copy
+    arrived. An id that several processes sent is ambiguous and matches nothing.
     """
     n = len(trace)
     if "message" not in trace and trace.run.channels.get("fifo") and trace.run.channels.get("reliable"):
-        return _by_place(trace, program)
+        return _match_by_position(trace, program)
     identity, count = _dense(trace.get("message"), n)
     send = np.full(count, -1, np.int64)
     state = np.zeros(count, np.int8)
@@ -166,7 +171,7 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
 
 
 def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
-    """Message ids as dense non-negative integers, -1 where absent; and how many there may be."""
+    """Dense non-negative message ids, with -1 for a missing one, and an upper bound on their number."""
     if column is None:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
@@ -191,8 +196,10 @@ def _prefer_addressed(
     receives: NDArray[np.int64],
     send_of: NDArray[np.int64],
 ) -> None:
-    """For ids sent several times by one process: the earliest send addressed to the receiver or to nobody by name,
-    where one is. Of these any may have arrived; what comes before the earliest of them comes before the receive."""
+    """Matches each receive of a resent id to the earliest send addressed to its process or to nobody in particular.
+
+    Any of those sends may have arrived, so whatever precedes the earliest also precedes the receive.
+    """
     peer = trace.get("peer")
     if peer is None or not len(receives):
         return
@@ -209,10 +216,12 @@ def _prefer_addressed(
     send_of[receives[best >= 0]] = best[best >= 0]
 
 
-def _by_place(trace: Trace, program: ProgramOrder) -> Messages:
-    """The k-th send from one process to another belongs to the k-th receive there from it: nothing is lost, repeated or
-    overtaken on such a channel. Sends and receives that name no known peer match nothing, nor do those before which
-    others may be missing at their process: their places are not known."""
+def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
+    """Matches the k-th send to the k-th receive on each channel, which loses, repeats and reorders nothing.
+
+    Events without a known peer match nothing. Nor do those whose position is unknown because earlier events of their
+    process may be missing.
+    """
     n, processes, doubtful = len(trace), len(trace.processes), 0
     send_of, none = np.full(n, -1, np.int64), np.empty(0, np.int64)
     peer = trace.get("peer")
@@ -223,19 +232,18 @@ def _by_place(trace: Trace, program: ProgramOrder) -> Messages:
         doubtful = int(trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows[~known]].sum())
         rows = rows[known]
         sends, receives = rows[trace.kind[rows] == Kind.SEND], rows[trace.kind[rows] == Kind.RECEIVE]
-        sends, sent = _numbered(sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n)
-        receives, received = _numbered(receives, codes[receives] * processes + trace.process[receives], n)
+        sends, sent = _number_on_channel(sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n)
+        receives, received = _number_on_channel(receives, codes[receives] * processes + trace.process[receives], n)
         _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
         send_of[receives[there]] = sends[here]
     return Messages(trace, send_of, np.full(n, -1, np.int64), none, none, Origin.MATCHED, doubtful)
 
 
 def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Shape (processes,): how many first events each process has before which none can be missing, on any channel.
+    """Shape (processes,): the length of each process's prefix in which no message event can be missing.
 
-    What may be missing: events before a start that is declared unrecorded, or whose places (seq) are left out; rows
-    that were set aside. A send or a receive that does not say to or from whom, and a place that two events take, count
-    alike.
+    Events may be missing before a start that is declared unrecorded, in a gap in `seq`, or among skipped rows. A send
+    or receive without a peer, and a sequence number used twice, also end the prefix.
     """
     until = np.diff(program.starts)
     if trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer")):
@@ -250,10 +258,10 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
     return until
 
 
-def _numbered(
+def _number_on_channel(
     rows: NDArray[np.int64], channel: NDArray[np.int64], n: int
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """The rows channel after channel, and for each the number of its channel and its place there as one number."""
+    """Sorts rows by channel, and gives each one number that encodes its channel and its position there."""
     order = order_by(channel)
     channel = channel[order]
     return rows[order], channel * n + np.arange(len(channel)) - np.searchsorted(channel, channel)

@@ -1,10 +1,11 @@
-"""Global predicates: whether some observation of an execution, or every one, passes through a state that fulfils one.
+"""Detects global predicates: whether some or every observation of an execution passes through a matching state.
 
-``possibly``: some consistent cut fulfils it. ``definitely``: every way in which the execution may have gone, event by
-event, passes through one that does (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991). For
-conjunctions of conditions on single processes both are found without looking at all cuts (Garg and Waldecker,
-"Detection of Weak Unstable Predicates in Distributed Programs", 1994, and "... of Strong Unstable ...", 1996); what a
-total may possibly be, by a minimum cut (`tracekit.order.totals`).
+``possibly`` holds if some consistent cut satisfies the predicate. ``definitely`` holds if every interleaving of the
+execution passes through such a cut (Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991).
+
+For conjunctions of local conditions, both are decided without enumerating cuts (Garg and Waldecker, "Detection of Weak
+Unstable Predicates in Distributed Programs", 1994, and "... of Strong Unstable ...", 1996). The possible values of a
+total come from a minimum cut (`tracekit.order.totals`).
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from tracekit.order.cuts import Cut
 from tracekit.order.disjuncts import Conjunction, disjuncts
 from tracekit.order.expressions import UP, parse, parse_total
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.scope import Scope, Steps
+from tracekit.order.scope import RelevantEvents, Scope
 from tracekit.order.search import Lattice
 from tracekit.order.synchronised import synchronise
 from tracekit.order.totals import Extreme, extreme, possible
@@ -36,30 +37,30 @@ if TYPE_CHECKING:
     from tracekit.execution import Execution
 
 Window = tuple[Cut, Cut]
-"""Two cuts, the first below the second: only what lies between them counts."""
+"""A lower and an upper cut. Only the cuts between them are considered."""
 LIMIT = 100_000
-"""Cuts that are looked at one by one, unless the caller says otherwise."""
+"""The default limit on the number of cuts that are enumerated."""
 BUDGET_S = 60.0
 GARG_WALDECKER = "conjunctive (Garg and Waldecker)"
 MINIMUM_CUT = "totals by minimum cut (Picard)"
 ALL_CUTS = "all consistent cuts (Cooper and Marzullo)"
 ALL_OBSERVATIONS = "all observations (Cooper and Marzullo)"
-CONJUNCTIONS = 20_000
-"""Conjunctions that an expression may be taken apart into."""
+MAX_CONJUNCTIONS = 20_000
+"""The most conjunctions into which an expression may be expanded."""
 
 
 @immutable
 class Detection:
-    """The answer to `possibly` or `definitely`.
+    """The result of `possibly` or `definitely`.
 
     Attributes
     ----------
-    answer: None where it could not be decided; then `reason` says why. A no may have a reason, too.
-    cut: where the answer is yes: a consistent cut that fulfils the expression; for `definitely` one of those that every
-        observation meets, where the method gives one.
-    method: how it was decided.
-    examined: cuts looked at, where cuts were looked at one by one.
-    asynchronous: where clocks say no: a cut that fulfils the expression if they are not believed.
+    answer: None if the question is undecided, and then `reason` says why. False may have a reason too.
+    cut: if the answer is true, a consistent cut that satisfies the expression. For `definitely`, it is one of a set
+        that every observation meets, if the method finds one.
+    method: how the question was decided.
+    examined: the number of cuts that were enumerated.
+    asynchronous: if the clocks rule the expression out, a cut that satisfies it when they are ignored.
     """
 
     answer: bool | None
@@ -70,8 +71,11 @@ class Detection:
     asynchronous: Cut | None = None
 
     def states(self) -> Mapping[str, Mapping[str, Any]]:
-        """Every process's state in the cut: by field, the value recorded last; under ``event`` its last event, and
-        under ``up`` whether it is not crashed. Messages: `Cut.in_flight`, `Cut.undelivered`."""
+        """The state of every process in the cut: the last recorded value of each field.
+
+        ``event`` is the process's last event, and ``up`` is false if it is crashed. For messages, see `Cut.in_flight`
+        and `Cut.undelivered`.
+        """
         if self.cut is None:
             return {}
         trace, order = self.cut.order.trace, self.cut.order
@@ -98,39 +102,39 @@ def possibly(
     limit: int = LIMIT,
     budget_s: float = BUDGET_S,
 ) -> Detection:
-    """Whether some consistent cut fulfils the expression; with a cut as witness, for conjunctions the earliest.
+    """Whether some consistent cut satisfies the expression. For a conjunction, the witness is the earliest such cut.
+
+    A disjunction of conjunctions of local conditions takes O(n), plus O(p^2) per run of true states. Comparisons of one
+    total with a number take O(n) and a minimum cut. Anything else enumerates cuts of the events that affect the
+    expression, which is exponential in the number of processes.
 
     Parameters
     ----------
     expression: see `tracekit.order.expressions`.
-    within: only cuts between these two count.
-    skew_ns: only cuts count that agree with clocks which never differ by more (`tracekit.order.synchronised`): the
-        column ``time_ns``; for 0 ``true_time_ns`` where it was recorded. None: clocks are not believed.
-    limit, budget_s: how many cuts may be looked at one by one, and for how long; more: undecided.
+    within: consider only the cuts between these two.
+    skew_ns: consider only cuts that agree with clocks that differ by at most this (`tracekit.order.synchronised`). The
+        clock is ``time_ns``, or for 0 ``true_time_ns`` if that is recorded. With None, clocks are ignored.
+    limit, budget_s: how many cuts may be enumerated, and for how long, before the result is undecided.
 
     Raises
     ------
-    TracekitError: TK304 for mistakes in the expression.
-    ValueError: for a window that is none.
-
-    Disjunctions of conjunctions of local conditions: O(n) and O(p^2) a run of true states. One total compared with a
-    number, and disjunctions of these: O(n) and a minimum cut. Else exponential in processes, up to the limit, in the
-    number of events that change what the expression reads.
+    TracekitError: TK304 for errors in the expression.
+    ValueError: for an invalid window.
     """
     order = execution.happens_before
     binder = Binder(order, expression)
     condition = binder.condition(parse(expression))
     scope = Scope.of(order, within, limit, budget_s)
-    found = _told(_possibly(scope, condition), binder)
-    if skew_ns is None or found.answer is False:
-        return found
+    detection = _add_typo_remarks(_possibly(scope, condition), binder)
+    if skew_ns is None or detection.answer is False:
+        return detection
     clocks = synchronise(order, skew_ns)
     if isinstance(clocks, str):
-        return Detection(None, found.method, reason=clocks, asynchronous=found.cut)
+        return Detection(None, detection.method, reason=clocks, asynchronous=detection.cut)
     believed = _possibly(Scope.of(order, within, limit, scope.ends - time.monotonic(), clocks), condition)
-    if believed.answer is False and found.answer:
+    if believed.answer is False and detection.answer:
         excluded = f"possible only if the clocks are wrong: {clocks.words} rule it out"
-        return replace(believed, reason=excluded, asynchronous=found.cut)
+        return replace(believed, reason=excluded, asynchronous=detection.cut)
     return believed
 
 
@@ -143,13 +147,13 @@ def definitely(
     limit: int = LIMIT,
     budget_s: float = BUDGET_S,
 ) -> Detection:
-    """Whether every observation passes through a cut that fulfils the expression. Parameters as in `possibly`.
+    """Whether every observation passes through a cut that satisfies the expression. See `possibly` for parameters.
 
-    Within a window: every way from its smallest consistent cut to its largest. With a skew: every observation that
-    agrees with the clocks.
+    In a window, an observation leads from its smallest consistent cut to its largest. With a skew, only observations
+    that agree with the clocks count.
 
-    One conjunction of local conditions: O(n) and O(p^2) a run of true states. Else every cut that does not fulfil it is
-    followed, up to the limit.
+    One conjunction of local conditions takes O(n), plus O(p^2) per run of true states. Otherwise the search follows
+    every cut that does not satisfy the expression, up to the limit.
     """
     order = execution.happens_before
     binder = Binder(order, expression)
@@ -161,15 +165,15 @@ def definitely(
     if scope.empty:
         return Detection(None, ALL_OBSERVATIONS, reason=EMPTY)
     if within is not None and len(scope.high.doubtful):
-        return Detection(None, ALL_OBSERVATIONS, reason=_doubt(scope.high))
-    return _told(_definitely(scope, condition), binder)
+        return Detection(None, ALL_OBSERVATIONS, reason=_why_order_unknown(scope.high))
+    return _add_typo_remarks(_definitely(scope, condition), binder)
 
 
-def _told(found: Detection, binder: Binder) -> Detection:
-    """An answer, with the texts of the expression that nobody recorded: most are mistyped."""
-    if found.answer is None or not binder.unseen:
-        return found
-    return replace(found, reason="; ".join([*([found.reason] if found.reason else []), *binder.unseen]))
+def _add_typo_remarks(detection: Detection, binder: Binder) -> Detection:
+    """Adds a remark about string literals that no event has, since those are usually typos."""
+    if detection.answer is None or not binder.unseen:
+        return detection
+    return replace(detection, reason="; ".join([*([detection.reason] if detection.reason else []), *binder.unseen]))
 
 
 def extremes(
@@ -182,18 +186,18 @@ def extremes(
 ) -> tuple[Extreme, Extreme]:
     """The smallest and the largest value of a total over all consistent cuts, each with a cut that has it.
 
+    A value is None if it is undecided, and its reason then says why. It takes O(n) and a minimum cut.
+
     Parameters
     ----------
-    total: ``in_flight()``, ``sum(shop.stock) + in_flight(shop.items)``: see `tracekit.order.expressions`.
-    within, skew_ns: as in `possibly`.
-    budget_s: for how long minimum cuts may be looked for.
+    total: for example ``sum(shop.stock) + in_flight(shop.items)``; see `tracekit.order.expressions`.
+    within, skew_ns: see `possibly`.
+    budget_s: the time limit for the minimum cuts.
 
     Raises
     ------
-    TracekitError: TK304 for mistakes in the total.
-    ValueError: for a window that is none.
-
-    O(n) and a minimum cut. A value is None where it is not decided; then its reason says why.
+    TracekitError: TK304 for errors in the total.
+    ValueError: for an invalid window.
     """
     order = execution.happens_before
     tree = parse_total(total)
@@ -201,155 +205,163 @@ def extremes(
     clocks = None if skew_ns is None else synchronise(order, skew_ns)
     scope = Scope.of(order, within, LIMIT, budget_s, None if isinstance(clocks, str) else clocks)
     reason = reason or (clocks if isinstance(clocks, str) else EMPTY if scope.empty else "")
-    found = [Extreme(None, None, reason) if reason else extreme(scope, levels, largest) for largest in (False, True)]
-    for i, one in enumerate(found):
+    bounds = [Extreme(None, None, reason) if reason else extreme(scope, levels, largest) for largest in (False, True)]
+    for i, one in enumerate(bounds):
         if one.cut is not None and one.value is not None:
             unsure = len(one.cut.doubtful)
-            found[i] = Extreme(None, None, _doubt(one.cut)) if unsure else replace(one, value=one.value + tree.constant)
-    return found[0], found[1]
+            bounds[i] = (
+                Extreme(None, None, _why_order_unknown(one.cut))
+                if unsure
+                else replace(one, value=one.value + tree.constant)
+            )
+    return bounds[0], bounds[1]
 
 
 EMPTY = Statement(Why.NOTHING_EXAMINED, "no consistent cut lies in the window")
 
 
 def _possibly(scope: Scope, condition: Condition) -> Detection:
-    """In the order of a scope."""
+    """Decides `possibly` within a scope."""
     if scope.empty:
         return Detection(False, ALL_CUTS + scope.words, reason=EMPTY)
-    found = disjuncts(condition, CONJUNCTIONS)
-    if found is not None:
-        return _conjunctive(scope, condition, found)
+    conjunctions = disjuncts(condition, MAX_CONJUNCTIONS)
+    if conjunctions is not None:
+        return _conjunctive(scope, condition, conjunctions)
     if isinstance(condition, Some):
         return _any([_possibly(scope, part) for part in condition.parts])
     if reason := doubt(condition):
         return Detection(None, ALL_CUTS, reason=reason)
-    return _totalled(scope, condition) if isinstance(condition, Sum) else _search(scope, condition)
+    return _decide_total(scope, condition) if isinstance(condition, Sum) else _search(scope, condition)
 
 
-def _any(found: list[Detection]) -> Detection:
-    """One yes is enough."""
-    best = next((one for one in found if one.answer), None) or next(
-        (one for one in found if one.answer is None), found[0]
+def _any(detections: list[Detection]) -> Detection:
+    """Combines the results for the parts of a disjunction."""
+    best = next((one for one in detections if one.answer), None) or next(
+        (one for one in detections if one.answer is None), detections[0]
     )
-    method = "; ".join(dict.fromkeys(one.method for one in found))
-    return replace(best, method=method, examined=sum(one.examined for one in found))
+    method = "; ".join(dict.fromkeys(one.method for one in detections))
+    return replace(best, method=method, examined=sum(one.examined for one in detections))
 
 
-def _conjunctive(scope: Scope, condition: Condition, found: list[Conjunction]) -> Detection:
+def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunction]) -> Detection:
     method = GARG_WALDECKER + scope.words
     unsure: Cut | None = None
-    steps = None if scope.clocks is None else scope.steps(changes(condition))
-    if isinstance(steps, str):
-        return Detection(None, method, reason=steps)
-    for i, conjunction in enumerate(found):
+    relevant = None if scope.clocks is None else scope.relevant(changes(condition))
+    if isinstance(relevant, str):
+        return Detection(None, method, reason=relevant)
+    for i, conjunction in enumerate(conjunctions):
         if i and time.monotonic() > scope.ends:
-            return Detection(None, method, reason=_out_of_time(i, len(found)))
-        if steps is None:
+            return Detection(None, method, reason=_out_of_time(i, len(conjunctions)))
+        if relevant is None:
             cut = earliest(scope.order, _inside(scope, conjunction))
             cut = None if cut is None else Cut(scope.order, np.maximum(cut.counts, scope.low.counts))
         else:
-            reduced = {p: truth[steps.states[p]] for p, truth in conjunction.items()}
-            counts = _earliest(_stepwise(steps), reduced)
-            cut = None if counts is None else steps.cut(counts)
+            reduced = {p: truth[relevant.states[p]] for p, truth in conjunction.items()}
+            counts = _earliest(_stepwise(relevant), reduced)
+            cut = None if counts is None else relevant.cut(counts)
         if cut is not None and not len(cut.doubtful):
             return Detection(True, method, cut)
         unsure = unsure if cut is None else cut
-    return Detection(None, method, reason=_doubt(unsure)) if unsure is not None else Detection(False, method)
+    return (
+        Detection(None, method, reason=_why_order_unknown(unsure)) if unsure is not None else Detection(False, method)
+    )
 
 
 def _inside(scope: Scope, conjunction: Conjunction) -> Conjunction:
-    """The conjunction, true only in states of the scope."""
-    found = {}
+    """Restricts a conjunction to the states within the scope."""
+    restricted = {}
     for p, truth in conjunction.items():
         inside = np.zeros(len(truth), np.bool_)
         part = slice(int(scope.low.counts[p]), int(scope.high.counts[p]) + 1)
         inside[part] = truth[part]
-        found[p] = inside
-    return found
+        restricted[p] = inside
+    return restricted
 
 
-def _totalled(scope: Scope, condition: Sum) -> Detection:
-    """From the extremes of a total, where they decide it."""
+def _decide_total(scope: Scope, condition: Sum) -> Detection:
+    """Decides a comparison of a total from its extremes if possible, and otherwise by search."""
     method = MINIMUM_CUT + scope.words
     for part in (scope, scope.sure()):
         if part.empty:
             continue
-        found = possible(part, condition)
-        if found.reason:
-            return Detection(None, method, reason=found.reason)
-        if found.cut is None:
-            if found.value is not None:
+        outcome = possible(part, condition)
+        if outcome.reason:
+            return Detection(None, method, reason=outcome.reason)
+        if outcome.cut is None:
+            if outcome.value is not None:
                 return _search(scope, condition)
             if part is scope:
                 return Detection(False, method)
-        elif not len(found.cut.doubtful):
-            return Detection(True, method, found.cut)
-    return Detection(None, method, reason=_doubt(scope.high))
+        elif not len(outcome.cut.doubtful):
+            return Detection(True, method, outcome.cut)
+    return Detection(None, method, reason=_why_order_unknown(scope.high))
 
 
 def _search(scope: Scope, condition: Condition) -> Detection:
-    """All consistent cuts of the events that matter, one by one."""
+    """Enumerates the consistent cuts of the relevant events."""
     method = ALL_CUTS + scope.words
-    steps = scope.steps(changes(condition))
-    if isinstance(steps, str):
-        return Detection(None, method, reason=steps)
-    lattice = Lattice(steps, condition)
+    relevant = scope.relevant(changes(condition))
+    if isinstance(relevant, str):
+        return Detection(None, method, reason=relevant)
+    lattice = Lattice(relevant, condition)
     cut, unsure = lattice.witness(lambda cut: not len(cut.doubtful))
     if cut is not None:
         return Detection(True, method, cut, examined=lattice.examined)
-    reason = lattice.overdrawn or ("" if unsure is None else _doubt(unsure))
+    reason = lattice.why_stopped or ("" if unsure is None else _why_order_unknown(unsure))
     return Detection(None if reason else False, method, reason=reason, examined=lattice.examined)
 
 
 def _definitely(scope: Scope, condition: Condition) -> Detection:
-    """In the order of a scope."""
-    found = disjuncts(condition, CONJUNCTIONS)
+    """Decides `definitely` within a scope."""
+    conjunctions = disjuncts(condition, MAX_CONJUNCTIONS)
     method = GARG_WALDECKER + scope.words
-    if found == []:
+    if conjunctions == []:
         return Detection(False, method)
     if reason := doubt(condition):
         return Detection(None, method, reason=reason)
     whole = not scope.low.counts.any() and scope.high == Cut.whole(scope.order) and scope.clocks is None
-    steps = scope.steps(changes(condition)) if not whole or found is None or len(found) > 1 else None
-    # What every observation passes through for one disjunct, it passes through for all; the converse is not true.
-    for i, conjunction in enumerate(found or ()):
+    relevant = (
+        scope.relevant(changes(condition)) if not whole or conjunctions is None or len(conjunctions) > 1 else None
+    )
+    # If one disjunct definitely holds, so does the disjunction. The converse is not true.
+    for i, conjunction in enumerate(conjunctions or ()):
         if i and time.monotonic() > scope.ends:
-            return Detection(None, method, reason=_out_of_time(i, len(found or ())))
+            return Detection(None, method, reason=_out_of_time(i, len(conjunctions or ())))
         if whole:
             cut = unavoidable(scope.order, conjunction)
-        elif isinstance(steps, str) or steps is None:
+        elif isinstance(relevant, str) or relevant is None:
             break
         else:
-            reduced = {p: truth[steps.states[p]] for p, truth in conjunction.items()}
-            counts = _unavoidable(_stepwise(steps), reduced)
-            cut = None if counts is None else steps.cut(counts)
+            reduced = {p: truth[relevant.states[p]] for p, truth in conjunction.items()}
+            counts = _unavoidable(_stepwise(relevant), reduced)
+            cut = None if counts is None else relevant.cut(counts)
         if cut is not None:
             return Detection(True, method, cut)
-    if isinstance(steps, str):
-        return Detection(None, method, reason=steps)
-    if found is not None and len(found) == 1:
+    if isinstance(relevant, str):
+        return Detection(None, method, reason=relevant)
+    if conjunctions is not None and len(conjunctions) == 1:
         return _unless_doubtful(scope, Detection(False, method))
-    assert steps is not None, "made for all but a single conjunction"
-    lattice = Lattice(steps, condition)
+    assert relevant is not None, "made for all but a single conjunction"
+    lattice = Lattice(relevant, condition)
     avoided, met = lattice.avoided()
     method = ALL_OBSERVATIONS + scope.words
-    if lattice.overdrawn:
-        return Detection(None, method, reason=lattice.overdrawn, examined=lattice.examined)
+    if lattice.why_stopped:
+        return Detection(None, method, reason=lattice.why_stopped, examined=lattice.examined)
     if not avoided:
         return Detection(True, method, met, examined=lattice.examined)
     return _unless_doubtful(scope, Detection(False, method, examined=lattice.examined))
 
 
 def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
-    """An observation avoids it; but it may be none where the order of some events is not known."""
-    return replace(no, answer=None, reason=_doubt(scope.high)) if len(scope.high.doubtful) else no
+    """Makes a negative result undecided if the order of some events is unknown, since its observation may not exist."""
+    return replace(no, answer=None, reason=_why_order_unknown(scope.high)) if len(scope.high.doubtful) else no
 
 
 def _out_of_time(done: int, total: int) -> Statement:
     return Statement(Why.BUDGET, f"time ran out after {done:,} of {total:,} conjunctions")
 
 
-def _doubt(cut: Cut) -> Statement:
+def _why_order_unknown(cut: Cut) -> Statement:
     name = cut.order.trace.event(int(cut.doubtful[0]))
     why = f"what happened before {len(cut.doubtful):,} events is not known (first: {name})"
     return Statement(Why.ORDER_UNKNOWN, why)
@@ -357,7 +369,7 @@ def _doubt(cut: Cut) -> Statement:
 
 @immutable
 class _Events:
-    """The order that the kernels read: events in program order, and how much their last join of each knows."""
+    """The order in the form that the kernels read: events in program order, with the vector of each one's last join."""
 
     rows: NDArray[np.int64]
     starts: NDArray[np.int64]
@@ -366,14 +378,16 @@ class _Events:
 
 
 def earliest(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """The smallest consistent cut in which each process's condition holds; None where there is none."""
+    """The smallest consistent cut in which every process's condition holds; None if there is none."""
     counts = _earliest(_events(order), conjunction)
     return None if counts is None else Cut(order, counts).smallest_above()
 
 
 def unavoidable(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """A consistent cut in which each process's condition holds, such that every observation passes through one with the
-    same runs of true states; None where some observation avoids all."""
+    """A consistent cut in which every process's condition holds and that no observation can avoid.
+
+    Every observation passes through a cut in the same runs of true states. None if some observation avoids them all.
+    """
     counts = _unavoidable(_events(order), conjunction)
     return None if counts is None else Cut(order, counts).smallest_above()
 
@@ -382,26 +396,26 @@ def _events(order: HappensBefore) -> _Events:
     return _Events(order.program.rows, order.program.starts, order.last_receive, order.vectors)
 
 
-def _stepwise(steps: Steps) -> _Events:
-    """Each of the events that matter knows for itself."""
-    each = np.arange(len(steps.rows))
-    return _Events(each, steps.starts, each.astype(np.int32), steps.needs)
+def _stepwise(relevant: RelevantEvents) -> _Events:
+    """The order of the relevant events, each of which has its own vector."""
+    each = np.arange(len(relevant.rows))
+    return _Events(each, relevant.starts, each.astype(np.int32), relevant.needs)
 
 
 def _earliest(events: _Events, conjunction: Conjunction) -> NDArray[np.int64] | None:
-    """States of the processes with a condition, 0 of the others."""
+    """The earliest state of each process that has a condition, and 0 for the others."""
     first, last, starts = _runs(events, conjunction)
     counts = np.full(len(events.starts) - 1, -1, np.int64)
     counts[list(conjunction)] = 0
     loops = kernels("predicates", work=len(first) + len(conjunction))
-    found = loops.earliest_cut(
+    exists = loops.earliest_cut(
         events.rows, events.starts, events.last_join, events.vectors, first, last, starts, counts
     )
-    return np.maximum(counts, 0) if found else None
+    return np.maximum(counts, 0) if exists else None
 
 
 def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64] | None:
-    """As `_earliest`."""
+    """Like `_earliest`, for unavoidable runs."""
     first, last, starts = _runs(events, conjunction)
     run = np.full(len(events.starts) - 1, -1, np.int64)
     run[list(conjunction)] = 0
@@ -416,7 +430,7 @@ def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64]
 
 
 def _runs(events: _Events, conjunction: Conjunction) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
-    """First and last states of the longest stretches in which each condition holds, and where each process's begin."""
+    """The first and last state of each maximal run in which a condition holds, and where each process's runs begin."""
     firsts, lasts, starts = [np.empty(0, np.int64)], [np.empty(0, np.int64)], [0]
     for p in range(len(events.starts) - 1):
         if p in conjunction:

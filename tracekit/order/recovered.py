@@ -1,8 +1,9 @@
-"""Happens-before recovered from recorded vector timestamps alone, where no message ids tell what was received.
+"""Recovers happens-before from recorded vector clocks, for traces without message ids.
 
-An event e of process P precedes f of another process exactly if f's vector has at least e's own component for P (Fidge
-1988, Mattern 1989). An event that came to know of foreign events is a join; an edge leads to it from each of those
-that it knows through no other. A receive that brought no news leaves no trace in vectors: it cannot be seen.
+An event e of process P precedes an event f of another process exactly if f's component for P is at least e's own (Fidge
+1988, Mattern 1989). An event that learned of other processes' events is a *join*. It gets an edge from each of those
+events that it does not know through another. A receive that brought nothing new leaves no mark in the vectors, and
+cannot be recovered.
 """
 
 from __future__ import annotations
@@ -25,16 +26,15 @@ NO_LIMIT = np.iinfo(np.int64).max
 
 @immutable
 class Contradictions:
-    """Recorded vectors that contradict each other, whatever happened and whatever is missing; one entry each.
+    """Vector clocks that contradict each other, whatever events may be missing. There is one entry per contradiction.
 
     Attributes
     ----------
-    rows: the event that shows it, process after process in program order.
-    components: the process of which the event knows another event, or too many.
-    others: rows of the events that it knows; -1 where it knows more events of that process than were recorded.
-    chain, starts: rows whose vectors contradict nothing once these are left out, each process's in program order, and
-        where each process's begin.
-    told: by place in the chain, the smallest component by which another event knows of this one.
+    rows: the events that show them, sorted by process and program order.
+    components: the process whose component is wrong.
+    others: the row of the event that it contradicts; -1 if the component exceeds the number of recorded events.
+    chain, starts: the rows that remain without contradictions, in program order, and where each process begins.
+    known_from: for each position in the chain, the smallest component that implies knowledge of that event.
     """
 
     rows: Int64
@@ -42,14 +42,16 @@ class Contradictions:
     others: Int64
     chain: Int64
     starts: Int64
-    told: Int64
+    known_from: Int64
 
     @classmethod
     def of(cls, trace: Trace, program: ProgramOrder, ticks: NDArray[np.bool_] | None = None) -> Contradictions:
-        """O(n p) time, O(n) memory. Vectors that fall along their process are left out before, two for each fall.
+        """Finds the contradictions in O(n p) time and O(n) memory.
 
-        ticks: by `Kind`, whether such events surely advance their process's clock; None: as the recording shows it, and
-        all of them where it knows no sends or receives.
+        If a vector decreases within a process, both of its events are dropped first.
+
+        ticks: for each `Kind`, whether such events certainly advance their process's clock. By default it is inferred
+            from the recording, and is true for all kinds if there are no sends or receives.
         """
         column = trace.lists("vclock")
         assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
@@ -60,31 +62,33 @@ class Contradictions:
         size = loops.chains(program.rows, trace.process, present, offsets, values, chain, starts)
         chain, own = chain[:size], own_components(trace)
         back, why = np.arange(size), np.zeros((size, 2), np.int64)
-        told = _told_by(trace, chain, own[chain], ticks)
-        loops.contradictions(chain, starts, told, offsets, values, _most_recorded(trace, present, own), back, why)
+        known_from = _known_from(trace, chain, own[chain], ticks)
+        loops.contradictions(chain, starts, known_from, offsets, values, _most_recorded(trace, present, own), back, why)
         good = back == np.arange(size)
         at = np.flatnonzero(why[:, 0])
         others = np.where(why[at, 1] > 0, chain[why[at, 1] - 1], -1)
         starts = np.concatenate([[0], np.cumsum(good)])[starts]
-        return cls(chain[at], why[at, 0] - 1, others, chain[good], starts, told[good])
+        return cls(chain[at], why[at, 0] - 1, others, chain[good], starts, known_from[good])
 
 
 @immutable
 class Recovered:
-    """What recorded vectors say; the arrays are those of `HappensBefore`.
+    """The order that recorded vector clocks give, in the arrays that `HappensBefore` uses.
 
     Attributes
     ----------
-    joins, starts, last_join, vectors: rows of joins, where each process's begin, the last join at or before each
-        event, and how much each join knows.
-    sources, source_starts: rows of the senders of each join's edges, join after join.
-    impossible: rows whose vectors contradict others; they order nothing.
-    contradictions: what these contradict.
-    silent: rows without a usable vector (absent, or of a process that has no component).
-    firsts: distinct own components of first events, ascending: what the recorder counts from.
-    still: how many events repeat the own component of the event before them.
-    received, unseen: how many events are recorded as receives, and how many of those brought no news: they left no
-        trace in the vectors. Where no receives are recorded as such, nobody can say how many there were.
+    joins, starts: the rows of the joins, and where each process begins in them.
+    last_join: the last join at or before each event.
+    vectors: the vector of each join.
+    sources, source_starts: the rows of each join's senders, and where each join begins in them.
+    impossible: the rows whose vectors contradict others. They order nothing.
+    contradictions: what they contradict.
+    silent: the rows without a usable vector, because it is missing or their process has no component.
+    firsts: the distinct own components of first events, in ascending order. They show where the recorder starts
+        counting.
+    still: how many events have the same own component as their predecessor.
+    received, unseen: how many events are recorded as receives, and how many of those brought nothing new. If none is
+        recorded as a receive, both numbers are unknown.
     """
 
     joins: Int64
@@ -103,7 +107,7 @@ class Recovered:
 
     @property
     def words(self) -> str:
-        """What the order rests on, and what vectors cannot show."""
+        """Describes the recovered order, and what the vectors cannot show."""
         parts = [f"{len(self.sources):,} orderings between processes recovered"]
         if self.received:
             parts.append(f"{self.unseen:,} of {self.received:,} receives taught nothing new, so they order nothing")
@@ -121,11 +125,11 @@ class Recovered:
 
 
 def recover(trace: Trace, program: ProgramOrder) -> Recovered:
-    """The order that the column `vclock` records. O(n p) time, O(n + joins p) memory.
+    """Recovers the order from the column `vclock`, in O(n p) time and O(n + joins p) memory.
 
-    Vectors that contradict each other are left out, two for each contradiction, since either may be wrong: one
-    that falls at its process; one that knows an event but not all that this one knew, or that this one knows; one that
-    knows more events of a process than were recorded, where that process's end is not declared uncovered.
+    Both vectors of a contradiction are dropped, since either may be wrong. It is a contradiction if a vector decreases
+    within its process, if it knows an event but not all of that event's past, or if two events know each other. So is
+    knowing more events of a process than were recorded, unless that process's end may be missing.
     """
     column = trace.lists("vclock")
     assert column is not None and isinstance(column.items, Column), "asked only where vectors are recorded"
@@ -133,16 +137,16 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     processes, n = len(trace.processes), len(trace)
     loops = kernels("recovery", work=len(values) + n)
     present, own = with_vectors(trace), own_components(trace)
-    found = Contradictions.of(trace, program)
-    chain, starts, told = found.chain, found.starts, found.told
+    contradictions = Contradictions.of(trace, program)
+    chain, starts, known_from = contradictions.chain, contradictions.starts, contradictions.known_from
     mine = own[chain]
     is_join = np.zeros(len(chain), np.bool_)
-    count = loops.joins(chain, starts, told, offsets, values, is_join)
+    count = loops.joins(chain, starts, known_from, offsets, values, is_join)
     vectors = np.zeros((count, processes + 1), np.int32)
     in_chain = np.zeros(n, np.bool_)
     in_chain[chain] = True
     counts = _surely_known(trace, program, chain, present & ~in_chain, own)
-    loops.join_rows(chain, starts, told, offsets, values, counts, np.flatnonzero(is_join), vectors)
+    loops.join_rows(chain, starts, known_from, offsets, values, counts, np.flatnonzero(is_join), vectors)
     joins = chain[is_join]
     vectors[np.arange(count), trace.process[joins]] = program.index[joins] + 1
     joined = np.zeros(n, np.bool_)
@@ -153,7 +157,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     return Recovered(
         joins, join_starts, last_join, vectors, sources, source_starts,
         impossible=np.flatnonzero(present & ~in_chain),
-        contradictions=found,
+        contradictions=contradictions,
         silent=np.flatnonzero(~present & (trace.kind != Kind.FAULT)),
         firsts=tuple(unique(mine[starts[:-1][np.diff(starts) > 0]]).tolist()),
         still=int(((np.diff(mine) == 0) & (np.diff(trace.process[chain]) == 0)).sum()),
@@ -163,7 +167,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
 
 
 def with_vectors(trace: Trace) -> NDArray[np.bool_]:
-    """Shape (n,): events that have a vector, at processes that have a component."""
+    """Shape (n,): the events that have a vector and whose process has a component."""
     column = trace.lists("vclock")
     assert column is not None, "asked only where vectors are recorded"
     present: NDArray[np.bool_] = column.present & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
@@ -171,7 +175,7 @@ def with_vectors(trace: Trace) -> NDArray[np.bool_]:
 
 
 def own_components(trace: Trace) -> Int64:
-    """Shape (n,): each event's own component of its vector; 0 where it has none."""
+    """Shape (n,): the component of each event's vector for its own process, or 0."""
     column = trace.lists("vclock")
     own = np.zeros(len(trace), np.int64)
     if column is None or not isinstance(column.items, Column):
@@ -181,31 +185,35 @@ def own_components(trace: Trace) -> Int64:
     return own
 
 
-def _told_by(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_] | None) -> Int64:
-    """By place in the chain, the smallest component by which another event surely knows of this one.
+def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_] | None) -> Int64:
+    """For each position in the chain, the smallest component that certainly implies knowledge of that event.
 
-    That is its own component if it was the event that advanced it; else one more, since a message may have left before
-    it. Messages leave at sends, and these tick. An event of another sort may only follow a send that is not recorded,
-    unless such events tick.
+    That is the event's own component if it advanced the clock. Otherwise it is one more, since a message may have left
+    before the event. Sends always tick. Any other kind of event may merely follow an unrecorded send, unless events of
+    that kind are known to tick.
     """
     kind, step = trace.kind[chain], np.diff(own, prepend=0)
     step[np.diff(trace.process[chain], prepend=-1) != 0] = -1
     if ticks is None:
         kept, advanced = (np.bincount(kind[step == by], minlength=len(Kind)) for by in (0, 1))
         ticks = surely_tick(kept, advanced) | (not trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
-    told: Int64 = own + ((step == 0) | ~(ticks[kind] | (kind == Kind.SEND)))
-    return told
+    known_from: Int64 = own + ((step == 0) | ~(ticks[kind] | (kind == Kind.SEND)))
+    return known_from
 
 
 def surely_tick(kept: Any, advanced: Any) -> Any:
-    """Whether events of a sort advance their process's clock, given how many kept it and how many advanced it by one:
-    before a few of these, other events may not be recorded."""
+    """Whether a kind of event advances the clock, given how many kept it and how many advanced it by one.
+
+    A few advances prove nothing, because unrecorded events may have caused them.
+    """
     return (advanced >= 8) & (advanced >= 3 * kept)
 
 
 def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int64:
-    """Shape (processes,): the largest own component that can have been recorded, if events without a vector ticked; no
-    limit where there is no vector, or the end is not covered."""
+    """Shape (processes,): the largest own component that recorded events can have, if those without a vector ticked.
+
+    There is no limit for a process that has no vector, or whose end may be missing.
+    """
     limit = np.full(len(trace.processes), -1, np.int64)
     np.maximum.at(limit, trace.process[present], own[present])
     for code, name in enumerate(trace.processes):
@@ -218,10 +226,10 @@ def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int6
 def _surely_known(
     trace: Trace, program: ProgramOrder, chain: Int64, impossible: NDArray[np.bool_], own: Int64
 ) -> Int64:
-    """Shape of `chain`: how many first events of its process are known to whoever has heard of the event.
+    """For each event of the chain, how many events of its process are known to anyone who has heard of it.
 
-    All up to it; but where an earlier event that was left out has the same own component (a restart that reset the
-    clock), only those up to that one: either may be meant.
+    Normally these are all events up to it. But a dropped earlier event may have the same own component, after a restart
+    that reset the clock. Either could then be meant, so only the events up to the earlier one count.
     """
     counts: Int64 = program.index[chain] + 1
     left_out = np.flatnonzero(impossible)
@@ -240,7 +248,7 @@ def _surely_known(
 
 
 def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, vectors: Int32) -> tuple[Int64, Int64]:
-    """Senders of each join after transitive reduction; Lamport timestamps of joins go into their vectors."""
+    """The senders of each join after transitive reduction. It also stores Lamport timestamps in the vectors."""
     at = trace.process[joins]
     grown = vectors[:, :-1].copy()
     same = at[1:] == at[:-1]
@@ -249,7 +257,7 @@ def _edges(trace: Trace, program: ProgramOrder, joins: Int64, last_join: Int32, 
     sources, starts = np.empty(most, np.int64), np.zeros(len(joins) + 1, np.int64)
     loops = kernels("recovery", work=vectors.size)
     count = loops.covering(vectors, at, last_join, program.rows, program.starts, sources, starts)
-    # A join knows strictly more than every join before it, so the sum of its counts is larger.
+    # A join knows strictly more than every join before it, so its components have a larger sum.
     order = order_by(vectors[:, :-1].sum(axis=1, dtype=np.int64))
     loops.longest_chains(order, joins, at, program.index, last_join, sources, starts, vectors)
     return sources[:count].copy(), starts

@@ -1,4 +1,4 @@
-"""Where a question about global states is asked: a window of an execution, and the order that its cuts respect."""
+"""The scope of a question about global states: a window of an execution, and the order that its cuts must respect."""
 
 from __future__ import annotations
 
@@ -17,20 +17,20 @@ from tracekit.order.happens_before import HappensBefore
 from tracekit.order.synchronised import CHUNK, Synchronised
 from tracekit.trace.schema import Kind
 
-CELLS = 50_000_000
-"""Events times processes, of those events that matter, up to which the order among them is written out."""
+MAX_COMPONENTS = 50_000_000
+"""The limit on relevant events times processes, for storing the order among those events."""
 
 
 @immutable
 class Scope:
-    """The cuts from `low` to `high` that are consistent, in happens-before or with clocks beside it.
+    """The consistent cuts from `low` to `high`, under happens-before and optionally under the clocks.
 
     Attributes
     ----------
-    low, high: consistent.
-    clocks: None: happens-before alone.
-    limit: how many cuts may be looked at one by one.
-    ends: when to stop, by the monotonic clock.
+    low, high: consistent cuts.
+    clocks: the synchronized clocks; None for happens-before alone.
+    limit: how many cuts may be enumerated.
+    ends: the deadline, on the monotonic clock.
     """
 
     order: HappensBefore
@@ -49,11 +49,11 @@ class Scope:
         budget_s: float,
         clocks: Synchronised | None = None,
     ) -> Scope:
-        """The scope between two cuts, or the whole execution.
+        """The scope between two cuts, or of the whole execution.
 
         Raises
         ------
-        ValueError: where the first cut is not below the second, or they are of another execution.
+        ValueError: if the first cut is not below the second, or if they belong to another execution.
         """
         low, high = within or (Cut.of(order, {}), Cut.whole(order))
         if low.order is not order or high.order is not order or not low <= high:
@@ -63,28 +63,28 @@ class Scope:
 
     @property
     def empty(self) -> bool:
-        """Whether no consistent cut lies in it."""
+        """Whether the scope has no consistent cut."""
         return not self.low <= self.high
 
     @property
     def words(self) -> str:
-        """What cuts must agree with beside messages; empty for nothing."""
+        """The suffix that names the clocks in a method's description; empty without clocks."""
         return "" if self.clocks is None else f"; {self.clocks.words}"
 
     def frontiers(self, rows: Int64) -> Int64:
-        """As `HappensBefore.frontiers`, in the order of the scope."""
+        """Like `HappensBefore.frontiers`, in the scope's order."""
         return self.order.frontiers(rows) if self.clocks is None else self.clocks.frontiers(rows)
 
     def smallest_above(self, counts: Int64) -> Cut:
-        """The smallest consistent cut that holds these first events of each process."""
+        """The smallest consistent cut that contains this many events of each process."""
         last = self._last(counts)
         return Cut(self.order, np.maximum(counts, self.frontiers(last).max(axis=0, initial=0)))
 
     def largest_below(self, cut: Cut) -> Cut:
-        """The largest consistent cut that this one holds."""
+        """The largest consistent cut within the given one."""
         if self.clocks is None:
             return cut.largest_below()
-        # Those events whose past the cut holds; at each process the first ones, so that bisection finds them.
+        # The events whose past lies in the cut form a prefix of each process, so bisection finds them.
         counts = np.zeros_like(cut.counts)
         for p, most in enumerate(cut.counts.tolist()):
             begin, end, rows = 0, most, self.order.program.of_process(p)
@@ -96,7 +96,7 @@ class Scope:
         return Cut(self.order, counts)
 
     def sure(self) -> Scope:
-        """The part in which it is known of every event what precedes it."""
+        """The part of the scope in which every event's past is known."""
         counts = self.high.counts.copy()
         rows = self.order.unordered
         np.minimum.at(counts, self.order.trace.process[rows], self.order.program.index[rows])
@@ -107,10 +107,11 @@ class Scope:
         last: Int64 = rows[self.order.trace.kind[rows] != Kind.FAULT]
         return last
 
-    def steps(self, changes: Mapping[int, NDArray[np.bool_]]) -> Steps | Statement:
-        """The events after which something changed, with the order among them; or why they are too many.
+    def relevant(self, changes: Mapping[int, NDArray[np.bool_]]) -> RelevantEvents | Statement:
+        """The events that change something, with their order; or the reason why there are too many.
 
-        changes: per process, which states differ from the one before. O(k p) for k events; with clocks O(k p^2).
+        changes: for each process, which states differ from the previous one. O(k p) for k events, or O(k p^2) with
+            clocks.
         """
         processes = len(self.low.counts)
         states, rows = [], []
@@ -119,11 +120,11 @@ class Scope:
             states.append(np.concatenate([[low], at]).astype(np.int64))
             rows.append(self.order.program.of_process(p)[at - 1])
         every = np.concatenate(rows)
-        if len(every) * processes > CELLS:
+        if len(every) * processes > MAX_COMPONENTS:
             return Statement(
                 Why.MEMORY,
                 f"{len(every):,} events of {processes:,} processes change the expression, more than "
-                f"{CELLS // processes:,}; try a window",
+                f"{MAX_COMPONENTS // processes:,}; try a window",
             )
         needs = np.empty((len(every), processes), np.int32)
         for begin in range(0, len(every), CHUNK):
@@ -131,19 +132,21 @@ class Scope:
             for p in range(processes):
                 needs[begin : begin + CHUNK, p] = np.searchsorted(states[p][1:], past[:, p], side="right")
         starts = np.concatenate([[0], np.cumsum([len(some) for some in rows])]).astype(np.int64)
-        return Steps(self, tuple(states), every, starts, needs)
+        return RelevantEvents(self, tuple(states), every, starts, needs)
 
 
 @immutable
-class Steps:
-    """The events of a scope that a question depends on. Of the others it needs no more than that they can follow: a
-    cut of these events is consistent exactly if a consistent cut of all has these and no further ones of them.
+class RelevantEvents:
+    """The events of a scope that a question depends on.
+
+    The other events can be ignored: a cut of these events is consistent exactly if some consistent cut of all events
+    contains just those of them.
 
     Attributes
     ----------
-    states: per process, the state before all of its events, then the one after each.
-    rows: their rows, process after process in program order; starts: where each process's begin.
-    needs: int32, shape (k, processes): how many of them at each process are in each one's past, itself included.
+    states: for each process, the state before its first relevant event, and then the state after each.
+    rows, starts: their rows, sorted by process and program order, and where each process begins.
+    needs: int32, shape (k, processes): the vector timestamp of each, counting only relevant events.
     """
 
     scope: Scope
@@ -153,13 +156,13 @@ class Steps:
     needs: Int32
 
     def cut(self, counts: Int64) -> Cut:
-        """The smallest consistent cut with so many of the events of each process."""
+        """The smallest consistent cut with this many relevant events of each process."""
         some = np.flatnonzero(counts > 0)
         last = self.rows[self.starts[some] + counts[some] - 1]
         past = self.scope.frontiers(last).max(axis=0, initial=0)
         return Cut(self.scope.order, np.maximum(past, self.scope.low.counts))
 
     def counts_of(self, cut: Cut) -> Int64:
-        """How many of the events of each process a cut of the scope holds."""
+        """The number of relevant events of each process in a cut of the scope."""
         held = [np.searchsorted(s[1:], n, side="right") for s, n in zip(self.states, cut.counts.tolist(), strict=True)]
         return np.array(held, np.int64)

@@ -1,7 +1,7 @@
-"""Searches through the consistent cuts of an execution, one number of events after the other.
+"""Breadth-first searches through the lattice of consistent cuts, one level at a time.
 
-Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991. There may be exponentially many: every search
-has a limit of cuts and of time. Memory: two levels of the lattice, within the limit.
+See Cooper and Marzullo, "Consistent Detection of Global Predicates", 1991. There may be exponentially many cuts, so
+every search has a limit on cuts and on time. It keeps two levels of the lattice in memory.
 """
 
 from __future__ import annotations
@@ -15,30 +15,30 @@ import numpy as np
 from tracekit.base.statements import Statement, Why
 from tracekit.order.conditions import Condition
 from tracekit.order.cuts import Counts, Cut
-from tracekit.order.scope import Steps
+from tracekit.order.scope import RelevantEvents
 
-ASKED = 1_000
-"""Cuts after which the time is asked."""
+CUTS_PER_TURN = 1_000
+"""The number of cuts between deadline checks."""
 
 
 @dataclass
 class Lattice:
-    """The consistent cuts of some events, as far as they are looked at.
+    """A search through the consistent cuts of the relevant events.
 
     Attributes
     ----------
-    examined: how many cuts were looked at.
-    overdrawn: why the search was given up, and how far it got; empty where it was not.
+    examined: the number of cuts visited so far.
+    why_stopped: why the search gave up and how far it got; empty if it did not.
     """
 
-    steps: Steps
+    relevant: RelevantEvents
     condition: Condition
     examined: int = 0
-    overdrawn: str = ""
+    why_stopped: str = ""
     _needs: dict[tuple[int, int], Counts] = field(default_factory=dict)
 
     def witness(self, good: Callable[[Cut], bool]) -> tuple[Cut | None, Cut | None]:
-        """A first cut that fulfils the condition, among those that are good; and one that fulfils it and is not."""
+        """The first `good` cut that satisfies the condition, and the first one that satisfies it but is not good."""
         doubtful: Cut | None = None
         for level in self._levels(lambda cut, holds: True):
             for counts, holds in level:
@@ -50,10 +50,9 @@ class Lattice:
         return None, doubtful
 
     def avoided(self) -> tuple[bool, Cut | None]:
-        """Whether a way from the first cut to the last passes only through cuts that do not fulfil the condition; else
-        one of those that stand in the way."""
+        """Whether some path from the first cut to the last avoids the condition. If not, also a cut that blocks it."""
         met: Counts | None = None
-        last = tuple(len(states) - 1 for states in self.steps.states)
+        last = tuple(len(states) - 1 for states in self.relevant.states)
         for level in self._levels(lambda cut, holds: not holds):
             for counts, holds in level:
                 if holds:
@@ -63,15 +62,17 @@ class Lattice:
         return False, None if met is None else self.cut(met)
 
     def cut(self, counts: Counts) -> Cut:
-        """The smallest cut of the execution for one of these events."""
-        return self.steps.cut(np.array(counts, np.int64))
+        """The smallest cut of the execution for a cut of the relevant events."""
+        return self.relevant.cut(np.array(counts, np.int64))
 
     def _levels(self, follow: Callable[[Counts, bool], bool]) -> Iterator[list[tuple[Counts, bool]]]:
-        """The cuts with no event, with one, and so on, each with whether it fulfils the condition; those above are
-        visited from the ones to follow."""
-        states = [some.tolist() for some in self.steps.states]
+        """Yields the cuts level by level, each with whether it satisfies the condition.
+
+        follow: whether to continue from a cut.
+        """
+        states = [some.tolist() for some in self.relevant.states]
         level: set[Counts] = {(0,) * len(states)}
-        size, limit = 0, self.steps.scope.limit
+        size, limit = 0, self.relevant.scope.limit
         while level:
             judged: list[tuple[Counts, bool]] = []
             for counts in sorted(level):
@@ -79,7 +80,7 @@ class Lattice:
                     self._give_up(f"more than {limit:,} consistent cuts", size)
                     yield judged
                     return
-                if self.examined % ASKED == 0 and time.monotonic() > self.steps.scope.ends:
+                if self.examined % CUTS_PER_TURN == 0 and time.monotonic() > self.relevant.scope.ends:
                     self._give_up(f"time ran out after {self.examined:,} consistent cuts", size)
                     yield judged
                     return
@@ -90,28 +91,28 @@ class Lattice:
             size += 1
 
     def _above(self, level: Iterable[Counts], most: int) -> set[Counts]:
-        """The consistent cuts with one event more; no more of them than one above what may still be looked at."""
-        found: set[Counts] = set()
+        """The consistent cuts with one more event. It stops once there are more than `most`."""
+        successors: set[Counts] = set()
         for counts in level:
             for p, number in enumerate(counts):
-                if number + 1 < len(self.steps.states[p]) and self._enabled(counts, p):
-                    found.add((*counts[:p], number + 1, *counts[p + 1 :]))
-            if len(found) > most:
+                if number + 1 < len(self.relevant.states[p]) and self._enabled(counts, p):
+                    successors.add((*counts[:p], number + 1, *counts[p + 1 :]))
+            if len(successors) > most:
                 break
-        return found
+        return successors
 
     def _enabled(self, counts: Counts, p: int) -> bool:
-        """Whether the next event of p has all its past in the cut."""
+        """Whether the cut contains the past of the next event of p."""
         key = (p, counts[p])
         if key not in self._needs:
-            row = self.steps.needs[self.steps.starts[p] + counts[p]].tolist()
+            row = self.relevant.needs[self.relevant.starts[p] + counts[p]].tolist()
             row[p] = 0
             self._needs[key] = tuple(row)
         return all(want <= have for want, have in zip(self._needs[key], counts, strict=True))
 
     def _give_up(self, why: str, size: int) -> None:
-        total = len(self.steps.rows)
-        self.overdrawn = Statement(
+        total = len(self.relevant.rows)
+        self.why_stopped = Statement(
             Why.BUDGET,
             f"{why}, which hold up to {size:,} of the {total:,} events that change the expression; try fewer processes "
             "in it, or a window",

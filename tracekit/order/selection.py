@@ -1,4 +1,4 @@
-"""Single events that fulfil a condition in the language of predicates, by what each of them recorded itself."""
+"""Selects single events by a condition on their own fields, written in the language of predicates."""
 
 from __future__ import annotations
 
@@ -15,13 +15,14 @@ from tracekit.trace.trace import Trace
 
 
 def events_where(trace: Trace, expression: str) -> tuple[NDArray[np.int64], tuple[str, ...]]:
-    """The rows that fulfil a condition such as ``raft.role == "leader"``, and what in it no event ever has. O(n).
+    """The rows that satisfy a condition such as ``raft.role == "leader"``, and remarks on unseen literals. O(n).
 
-    Beside the trace's columns there are ``process``, ``kind``, ``seq``, and ``time``: seconds since the first event.
+    Besides the trace's columns, a condition can use ``process``, ``kind``, ``seq`` and ``time``, which is in seconds
+    since the first event.
 
     Raises
     ------
-    TracekitError: TK304 for mistakes in the expression.
+    TracekitError: TK304 for errors in the expression.
     """
     binder = _EventBinder(trace, expression)
     condition = binder.condition(parse_condition(expression))
@@ -30,7 +31,7 @@ def events_where(trace: Trace, expression: str) -> tuple[NDArray[np.int64], tupl
 
 
 def seconds(trace: Trace) -> Column | None:
-    """When each event happened, in seconds since the first; None where no times are recorded."""
+    """The time of each event in seconds since the first; None if no times are recorded."""
     for name in ("true_time_ns", "time_ns"):
         column = trace.get(name)
         if column is not None and column.present.any():
@@ -39,7 +40,7 @@ def seconds(trace: Trace) -> Column | None:
 
 
 class _EventBinder(Binder):
-    """Reads the events as the states of one process, in which nothing lasts."""
+    """Treats the events as the states of one process, in which no value carries over."""
 
     def __init__(self, trace: Trace, text: str) -> None:
         self.trace, self.text, self.unseen = trace, text, {}

@@ -1,4 +1,4 @@
-"""By how much the physical clocks of two processes may differ, as the run declares it."""
+"""The declared bounds on how far the physical clocks of two processes may differ."""
 
 from __future__ import annotations
 
@@ -16,13 +16,14 @@ UNDECLARED = np.iinfo(np.int64).max
 
 @immutable
 class Skew:
-    """Bounds in ns, `UNDECLARED` where nobody said; of several statements the smallest counts. O(processes) memory.
+    """Bounds in nanoseconds, or `UNDECLARED`. If several apply, the smallest counts. O(processes) memory.
 
     Attributes
     ----------
-    common: bounds every two clocks: ``bounds.skew_ns``.
-    own: shape (processes,): a process's bound against all others; of two such bounds the larger counts.
-    domain: shape (processes,): processes of one domain read one clock. It is named by one of them.
+    common: the bound for every pair of clocks, from ``bounds.skew_ns``.
+    own: shape (processes,): each process's bound against all others. For a pair, the larger of the two counts.
+    domain: shape (processes,): processes in one domain read the same clock. A domain has the code of one of its
+        members.
     """
 
     common: int
@@ -31,43 +32,43 @@ class Skew:
 
     @classmethod
     def uniform(cls, trace: Trace, bound: int) -> Skew:
-        """One bound for every two processes."""
+        """The same bound for every pair of processes."""
         return cls(bound, np.full(len(trace.processes), UNDECLARED), np.arange(len(trace.processes)))
 
     @classmethod
     def declared(cls, trace: Trace, most: int = UNDECLARED) -> Skew:
-        """What ``bounds.skew_ns`` and ``clocks`` say. most: larger bounds count as this one."""
+        """The bounds from ``bounds.skew_ns`` and ``clocks``, capped at `most`."""
 
-        def bound(said: Any) -> int:
-            return int(np.clip(said["skew_ns"], 0, most)) if "skew_ns" in said else UNDECLARED
+        def bound(declaration: Any) -> int:
+            return int(np.clip(declaration["skew_ns"], 0, most)) if "skew_ns" in declaration else UNDECLARED
 
         skew, domains = cls.uniform(trace, bound(trace.run.bounds)), dict[str, int]()
-        for name, said in trace.run.clocks.items():
+        for name, declaration in trace.run.clocks.items():
             code = trace.process_code(name)
-            if code >= 0 and isinstance(said, dict):
-                skew.own[code] = bound(said)
-            if code >= 0 and isinstance(said, str):
-                skew.domain[code] = domains.setdefault(said, code)
+            if code >= 0 and isinstance(declaration, dict):
+                skew.own[code] = bound(declaration)
+            if code >= 0 and isinstance(declaration, str):
+                skew.domain[code] = domains.setdefault(declaration, code)
         return skew
 
     def __getitem__(self, processes: tuple[Any, Any]) -> Int64:
-        """``skew[first, second]``: the bound between two processes, or pair by pair between arrays of them."""
+        """``skew[first, second]`` is the bound between two processes, or elementwise between arrays of them."""
         first, second = processes
         apart = np.minimum(np.maximum(self.own[first], self.own[second]), self.common)
         return np.where(self.domain[first] == self.domain[second], 0, apart)
 
     @property
     def bounded(self) -> NDArray[np.bool_]:
-        """Shape (processes,): which have a bound against some other process."""
-        said = np.minimum(self.own, self.common) < UNDECLARED
-        found: NDArray[np.bool_] = (said & (said.sum() > 1)) | (np.bincount(self.domain)[self.domain] > 1)
-        return found
+        """Shape (processes,): which processes have a bound against some other process."""
+        has_bound = np.minimum(self.own, self.common) < UNDECLARED
+        bounded: NDArray[np.bool_] = (has_bound & (has_bound.sum() > 1)) | (np.bincount(self.domain)[self.domain] > 1)
+        return bounded
 
     def largest(self, among: Int64) -> int:
-        """The largest bound between two of some processes."""
+        """The largest bound between any two of some processes."""
         several = (self.domain[among] != self.domain[among[:1]]).any()
         return min(int(self.own[among].max()), self.common) if several else 0
 
     def largest_declared(self, among: Int64) -> int:
-        """The same, of the pairs that have one."""
+        """Like `largest`, but only over the processes that have a bound."""
         return self.largest(among[np.minimum(self.own[among], self.common) < UNDECLARED])

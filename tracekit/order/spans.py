@@ -1,4 +1,4 @@
-"""Spans and who caused them: parents by id, calls that leave a process, and what a process did for one request."""
+"""The structure of tracing spans: their parents, calls between processes, and each process's work for a request."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tracekit.trace.trace import Trace
 
 
 class SpanKind(IntEnum):
-    """As OpenTelemetry numbers them."""
+    """The kinds of spans, numbered as in OpenTelemetry."""
 
     INTERNAL = 1
     SERVER = 2
@@ -28,8 +28,9 @@ class Family:
 
     Attributes
     ----------
-    trace, id, parent: int64, shape (n,): numbers of the ids; parent: -1 none; no span need have it.
-    kind: `SpanKind`. place: the process instance, which has a clock of its own.
+    trace, id, parent: int64, shape (n,): the ids as numbers. A parent is -1 if there is none, and may name no span.
+    kind: the `SpanKind`.
+    place: the process instance, which has its own clock.
     """
 
     trace: Int64
@@ -43,7 +44,7 @@ class Family:
 
     @cached_property
     def keys(self) -> tuple[Int64, Int64]:
-        """The distinct pairs of trace and id, in order, and which one each span has."""
+        """The distinct (trace, id) pairs in ascending order, and the index of each span's pair."""
         distinct, key = factorize(self._key(self.id))
         return distinct, key
 
@@ -51,7 +52,7 @@ class Family:
         return self.trace * (int(self.id.max(initial=0)) + 1) + ids
 
     def find(self, trace: Int64, ids: Int64) -> Int64:
-        """The spans of some ids; of the two halves of a call the caller's; -1: there is none."""
+        """The span with each id, or -1. If both halves of a call share the id, it is the caller's half."""
         distinct, _ = self.keys
         size = int(self.id.max(initial=0)) + 1
         wanted = np.where((trace < 0) | (ids < 0) | (ids >= size), -1, trace * size + ids)
@@ -62,7 +63,7 @@ class Family:
 
     @cached_property
     def served(self) -> Bool:
-        """Shape (n,): the server's halves of calls that have one id for both, as Zipkin's."""
+        """Shape (n,): the server halves of calls whose two halves share one id, as in Zipkin."""
         distinct, key = self.keys
         called = np.zeros(len(distinct), np.bool_)
         called[key[self.kind == SpanKind.CLIENT]] = True
@@ -76,19 +77,20 @@ class Family:
 
     @cached_property
     def caused_by(self) -> Int64:
-        """Shape (n,): each span's parent; -1: it has none, or that is not recorded."""
+        """Shape (n,): each span's parent; -1 if it has none or the parent is not recorded."""
         parent = self.find(self.trace, self.parent)
         distinct, key = self.keys
         if self.served.any():
             half = np.append(_first_of(key, np.flatnonzero(self.served), len(distinct)), -1)
-            other = np.where(parent >= 0, half[key[parent]], -1)  # what a server did for the call, names the call's id
+            # The server's work for a call names the call's id as its parent.
+            other = np.where(parent >= 0, half[key[parent]], -1)
             parent = np.where((other >= 0) & (self.place[other] == self.place), other, parent)
             parent = np.where(self.served, self._first[key], parent)
         return np.where(parent == np.arange(len(self)), -1, parent)
 
     @cached_property
     def is_remote(self) -> Bool:
-        """Shape (n,): spans that another process caused, or a call of the own one over the network."""
+        """Shape (n,): the spans caused by another process, or by a network call from the same process."""
         parent = self.caused_by
         caller, own = self.kind[parent], self.kind
         called = (caller == SpanKind.CLIENT) & (own == SpanKind.SERVER)
@@ -98,19 +100,19 @@ class Family:
 
     @cached_property
     def roots(self) -> tuple[Int64, Int64]:
-        """Of each span the first one that its process did for the same request, and how deep it lies below it."""
+        """For each span, its process's first span for the same request, and its depth below that one."""
         return roots(np.where(self.is_remote, -1, self.caused_by))
 
 
 def _first_of(key: Int64, rows: Int64, keys: int) -> Int64:
-    """The first row of each key; -1: there is none."""
+    """The first row of each key, or -1."""
     first = np.full(keys, -1)
     first[key[rows[::-1]]] = rows[::-1]
     return first
 
 
 def roots(parent: Int64) -> tuple[Int64, Int64]:
-    """The root above every node, and its depth. Nodes on a cycle, or below one, are roots. O(n log depth)."""
+    """The root above every node, and the node's depth. Nodes on or below a cycle become roots. O(n log depth)."""
     rows = np.arange(len(parent))
     for _ in range(2):
         up, depth = np.where(parent >= 0, parent, rows), (parent >= 0).astype(np.int64)
@@ -126,9 +128,9 @@ def roots(parent: Int64) -> tuple[Int64, Int64]:
 
 
 def span_rows(trace: Trace) -> tuple[Int64, Int64]:
-    """The rows at which the spans of a trace start and end (-1: no end is recorded). O(n log n).
+    """The rows at which spans start and end; -1 if the end is not recorded. O(n log n).
 
-    The k-th end of a process with the same ids belongs to the k-th start.
+    Within a process, the k-th end with given ids belongs to the k-th start with those ids.
     """
     starts, ends = np.flatnonzero(trace.named("span.start")), np.flatnonzero(trace.named("span.end"))
     rows = np.concatenate([starts, ends])
@@ -137,13 +139,13 @@ def span_rows(trace: Trace) -> tuple[Int64, Int64]:
     opened = keys[0] * len(rows) + ordinals(keys[0], trace.seq[starts])
     closed = keys[1] * len(rows) + ordinals(keys[1], trace.seq[ends])
     _, here, there = np.intersect1d(opened, closed, assume_unique=True, return_indices=True)
-    found = np.full(len(starts), -1)
-    found[here] = ends[there]
-    return starts, found
+    end_of = np.full(len(starts), -1)
+    end_of[here] = ends[there]
+    return starts, end_of
 
 
 def text_codes(trace: Trace, name: str, rows: Int64) -> Int64:
-    """The values of a text column as numbers; -1 where absent."""
+    """The codes of a string column at some rows; -1 for a missing value."""
     column = trace.get(name)
     if column is None or column.texts is None:
         return np.full(len(rows), -1)
@@ -151,12 +153,12 @@ def text_codes(trace: Trace, name: str, rows: Int64) -> Int64:
 
 
 def combined(*columns: Int64) -> Int64:
-    """One number for each combination of numbers from -1 on: 0, 1, 2, ..."""
+    """A dense code for each distinct combination of values. The values must be at least -1."""
     return factorize(combine_codes(*columns))[1]
 
 
 def ordinals(key: Int64, seq: Int64) -> Int64:
-    """How many of the same key come before each."""
+    """For each entry, the number of entries with the same key and an earlier seq."""
     order = order_by(key, seq)
     ordered = key[order]
     ordinal = np.empty(len(key), np.int64)

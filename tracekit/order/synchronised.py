@@ -1,11 +1,12 @@
-"""The order that synchronised clocks imply, beside happens-before.
+"""Combines happens-before with the order that synchronized clocks imply.
 
-Where two processes' clocks never differ by more than the skew, an event whose clock shows more than the skew less than
-another's definitely occurred before it (Stoller, "Detecting Global Predicates in Distributed Systems with Clocks",
-Distributed Computing 2000, who takes clocks alone; here messages count beside them). This is an interval order: of two
-pairs e, f and g, h in it, e comes before h or g before f. So a way that takes it twice, with messages between,
-can take it once, or else it contradicts the messages; and the two orders together are: happens-before, at most one step
-by the clock, happens-before.
+If two clocks never differ by more than the skew, an event definitely precedes another whose timestamp is larger by more
+than the skew (Stoller, "Detecting Global Predicates in Distributed Systems with Clocks", Distributed Computing 2000,
+which uses clocks without messages).
+
+This is an interval order: if e precedes f and g precedes h, then e precedes h or g precedes f. So a path with two clock
+    steps and messages in between can be shortened to one clock step, unless the clocks contradict the messages. The
+    combined order is therefore happens-before, then at most one clock step, then happens-before again.
 """
 
 from __future__ import annotations
@@ -18,20 +19,21 @@ from tracekit.base.statements import Statement, Why
 from tracekit.order.happens_before import HappensBefore
 from tracekit.trace.schema import NEMESIS
 
-NEVER = np.iinfo(np.int64).min
-FARTHEST = 2**62
+NO_READING = np.iinfo(np.int64).min
+READING_LIMIT = 2**62
 CHUNK = 100_000
-"""Rows that are worked on at a time."""
+"""The number of rows that are processed at a time."""
 
 
 @immutable
 class Synchronised:
-    """Happens-before and the order of clocks that differ by at most `skew_ns`, together.
+    """Happens-before combined with the order of clocks that differ by at most `skew_ns`.
 
     Attributes
     ----------
     clock: the column that was read.
-    places, times: per process, the places of events that have a reading, and the readings, ns: both ascend.
+    places, times: for each process, the positions of its events that have a reading, and the readings in nanoseconds.
+        Both ascend.
     """
 
     order: HappensBefore
@@ -42,38 +44,40 @@ class Synchronised:
 
     @property
     def words(self) -> str:
-        """``clocks within 5 ms (time_ns)``."""
+        """A description such as ``clocks within 5 ms (time_ns)``."""
         return f"clocks within {self.skew_ns / 1e6:g} ms ({self.clock})"
 
     def frontiers(self, rows: Int64) -> Int64:
-        """As `HappensBefore.frontiers`, in both orders together. O(k p^2)."""
+        """Like `HappensBefore.frontiers`, in the combined order. O(k p^2)."""
         out = self.order.frontiers(rows)
         latest = self._latest(out)
         for p, times in enumerate(self.times):
             if not len(times):
                 continue
-            # Before anything was read, there is nothing to come after; NEVER - skew would run over.
+            # A past without a reading orders nothing, and subtracting the skew from `NO_READING` would overflow.
             known = np.where(
-                latest == NEVER, 0, np.searchsorted(times, np.where(latest == NEVER, 0, latest) - self.skew_ns)
+                latest == NO_READING,
+                0,
+                np.searchsorted(times, np.where(latest == NO_READING, 0, latest) - self.skew_ns),
             )
-            told, which = factorize(known)
+            counts, which = factorize(known)
             begin = int(self.order.program.starts[p])
-            past = self.order.frontiers(self.order.program.rows[begin + self.places[p][np.maximum(told, 1) - 1]])
-            past[told == 0] = 0
+            past = self.order.frontiers(self.order.program.rows[begin + self.places[p][np.maximum(counts, 1) - 1]])
+            past[counts == 0] = 0
             np.maximum(out, past[which], out=out)
         return out
 
     def _latest(self, frontiers: Int64) -> Int64:
-        """Shape (k,): the latest reading in each past; NEVER where there is none. O(k p log n)."""
-        latest = np.full(len(frontiers), NEVER)
+        """Shape (k,): the latest reading in each past, or `NO_READING`. O(k p log n)."""
+        latest = np.full(len(frontiers), NO_READING)
         for p, times in enumerate(self.times):
             held = np.searchsorted(self.places[p], frontiers[:, p])
             if len(times):
-                np.maximum(latest, np.where(held > 0, times[np.maximum(held, 1) - 1], NEVER), out=latest)
+                np.maximum(latest, np.where(held > 0, times[np.maximum(held, 1) - 1], NO_READING), out=latest)
         return latest
 
     def contradiction(self) -> Statement | None:
-        """Where readings contradict happens-before by more than the skew; empty: nowhere. O(receives p log n)."""
+        """Describes where readings contradict happens-before by more than the skew, if they do. O(receives p log n)."""
         order = self.order
         for begin in range(0, len(order.receives), CHUNK):
             rows = order.receives[begin : begin + CHUNK]
@@ -85,11 +89,11 @@ class Synchronised:
                 wrong = np.flatnonzero(latest[mine] > times[after] + self.skew_ns)
                 if len(wrong):
                     row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
-                    return self._told(row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]]))
+                    return self._describe_contradiction(row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]]))
         return None
 
-    def _told(self, row: int, latest: int, shown: int) -> Statement:
-        """One contradiction in words."""
+    def _describe_contradiction(self, row: int, latest: int, shown: int) -> Statement:
+        """Describes one contradiction."""
         frontier = self.order.frontiers(row)[0]
         event = self.order.trace.event
         for p, times in enumerate(self.times):
@@ -105,10 +109,10 @@ class Synchronised:
 
 
 def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
-    """Both orders together; or why they cannot be. O(n + receives p log n).
+    """The combined order, or the reason why there is none. O(n + receives p log n).
 
-    The column is ``true_time_ns`` for a skew of 0 where it was recorded, else ``time_ns``. Events without a reading are
-    ordered by those around them.
+    The column is ``true_time_ns`` if the skew is 0 and that is recorded, else ``time_ns``. Events without a reading are
+    ordered by their neighbours.
     """
     trace = order.trace
     clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"
@@ -116,7 +120,7 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     if column is None or column.values.dtype != np.int64:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
     readings = column.values[column.present]
-    if not 0 <= skew_ns < FARTHEST or bool(((readings >= FARTHEST) | (readings <= -FARTHEST)).any()):
+    if not 0 <= skew_ns < READING_LIMIT or bool(((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()):
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
     places, times = [], []
     for p, name in enumerate(trace.processes):

@@ -1,12 +1,14 @@
-"""The smallest and the largest value that a total may have had.
+"""Finds the smallest and the largest value that a total can have in any consistent cut.
 
-A total (tokens held, messages in flight) changes by a fixed weight at each event, so its value in a cut is a sum of
-weights over the events inside. The consistent cuts are the sets of events closed under the past, and the one of largest
-weight is a maximum closure of a graph, found by a minimum cut (Picard, "Maximal Closure of a Graph and Applications to
-Combinatorial Problems", 1976). So Groselj 1993 bounds messages in flight, Chase and Garg ("Detection of Global
-Predicates: Techniques and their Limitations", 1998) sums over processes, and Wu ("On Detection of Bounded Global
-Predicates", Computer Journal 1998) both together. Whether a total is exactly a number is NP-complete (Chen and Wu,
-"Detection of Summative Global Predicates", 1997), unless no event changes it by more than one.
+A total, such as tokens held or messages in flight, changes by a fixed weight at each event. Its value in a cut is the
+sum of the weights inside. Consistent cuts are the sets that are closed under the past, so the heaviest one is a maximum
+closure, which a minimum cut finds (Picard, "Maximal Closure of a Graph and Applications to Combinatorial Problems",
+1976).
+
+Groselj 1993 bounds messages in flight this way, Chase and Garg ("Detection of Global Predicates: Techniques and their
+Limitations", 1998) bound sums over processes, and Wu ("On Detection of Bounded Global Predicates", Computer Journal
+1998) does both. Whether a total equals a given number is NP-complete, unless no event changes it by more than one (Chen
+and Wu, "Detection of Summative Global Predicates", 1997).
 """
 
 from __future__ import annotations
@@ -23,19 +25,19 @@ from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
 from tracekit.order.conditions import OPERATORS, Levels, Sum, changed
 from tracekit.order.cuts import Cut
-from tracekit.order.scope import Scope, Steps
+from tracekit.order.scope import RelevantEvents, Scope
 
-NODES = 5_000_000
-"""Groups of events up to which the minimum cut is tried."""
+MAX_NODES = 5_000_000
+"""The minimum cut is attempted for up to this many groups of events."""
 UNBOUNDED = 2**62
-"""More than all weights above zero may be together."""
-STEPS = 1 << 20
-"""Steps of the flow between two looks at the clock; an interruption is heard then, too."""
+"""An infinite capacity. The positive weights may not add up to more."""
+STEPS_PER_TURN = 1 << 20
+"""The steps of the flow algorithm between deadline checks, which are also when Ctrl-C is noticed."""
 
 
 @immutable
 class Extreme:
-    """The smallest or the largest value of a total, and a consistent cut that has it; None where not decided."""
+    """The smallest or largest value of a total, and a consistent cut that has it. Both are None if undecided."""
 
     value: int | None
     cut: Cut | None
@@ -43,15 +45,16 @@ class Extreme:
 
 
 def extreme(scope: Scope, levels: Levels, largest: bool) -> Extreme:
-    """The largest, or smallest, total over the consistent cuts of a scope.
+    """The largest or smallest total over the consistent cuts of a scope, within its deadline.
 
-    levels: per process, what its first events add. O(n) and a minimum cut in a graph with at most one node for each
-    change from receiving to sending, within the time of the scope. Measured, 10 processes, 60% sends and receives:
-    messages in flight 0.1 s for 100k events, 1.2 s for 1M; numbers that leap at every event 0.9 s for 100k, undecided
-    in 30 s for 1M.
+    levels: each process's contribution in each of its states.
+
+    It takes O(n) and a minimum cut, in a graph with at most one node for each switch from receiving to sending.
+    Measured with 10 processes and 60% sends and receives, messages in flight take 0.1 s for 100k events and 1.2 s for
+    1M. Numbers that jump at every event take 0.9 s for 100k events, and are undecided after 30 s for 1M.
     """
     signed = levels if largest else {p: -level for p, level in levels.items()}
-    network = _of_events(scope, signed) if scope.clocks is None else _of_steps(scope, signed)
+    network = _of_events(scope, signed) if scope.clocks is None else _of_relevant_events(scope, signed)
     if isinstance(network, str):
         return Extreme(None, None, network)
     chosen = network.closure()
@@ -62,19 +65,19 @@ def extreme(scope: Scope, levels: Levels, largest: bool) -> Extreme:
 
 
 def value(levels: Levels, cut: Cut) -> int:
-    """A total in a cut."""
+    """The value of a total in a cut."""
     return sum(int(level[cut.counts[p]]) for p, level in levels.items())
 
 
 @immutable
 class _Network:
-    """Weights of events, process after process, and which needs which.
+    """The weights of events, sorted by process, and the dependencies between them.
 
     Attributes
     ----------
     starts: where each process's events begin.
-    sources, targets: places of events; a cut that holds the target holds the source.
-    steps: what the events are, where they are not all of the scope.
+    sources, targets: the indices of events. A cut that contains a target must contain its source.
+    relevant: the events, if they are only the relevant ones of the scope.
     """
 
     scope: Scope
@@ -82,32 +85,33 @@ class _Network:
     starts: Int64
     sources: Int64
     targets: Int64
-    steps: Steps | None = None
+    relevant: RelevantEvents | None = None
 
     def cut(self, chosen: NDArray[np.bool_]) -> Cut:
-        """The cut that holds the chosen events."""
+        """The cut that contains the chosen events."""
         counts = np.array([int(np.count_nonzero(chosen[begin:end])) for begin, end in pairwise(self.starts)], np.int64)
-        if self.steps is not None:
-            return self.steps.cut(counts)
+        if self.relevant is not None:
+            return self.relevant.cut(counts)
         cut = Cut(self.scope.order, self.scope.low.counts + counts)
         assert cut.consistent, "a closure is a consistent cut"
         return cut
 
     def closure(self) -> NDArray[np.bool_] | Statement:
-        """Shape of `weights`: which events a cut of largest weight holds."""
-        if self._paid():
+        """Which events the heaviest cut contains. The shape is that of `weights`."""
+        if self._gains_nothing():
             return np.zeros(len(self.weights), np.bool_)
         requires, required = (np.zeros(len(self.weights), np.int8) for _ in range(2))
         requires[self.targets] = 1
         required[self.sources] = 1
         first = np.zeros(len(self.weights), np.int8)
         nodes = kernels("cuts", work=len(self.weights)).condense(self.weights, requires, required, self.starts, first)
-        if nodes > NODES:
-            why = f"{nodes:,} groups of events decide the total, more than {NODES:,}; try a window"
+        if nodes > MAX_NODES:
+            why = f"{nodes:,} groups of events decide the total, more than {MAX_NODES:,}; try a window"
             return Statement(Why.UNSUPPORTED, why)
         seen = np.concatenate([[0], np.cumsum(first, dtype=np.int64)])
         node = seen[1:] - 1
-        node[seen[1:] == np.repeat(seen[self.starts[:-1]], np.diff(self.starts))] = -1  # held in any case
+        # Every heaviest cut contains these.
+        node[seen[1:] == np.repeat(seen[self.starts[:-1]], np.diff(self.starts))] = -1
         begins = np.flatnonzero(first)
         process = np.searchsorted(self.starts, begins, side="right")
         ends = np.minimum(np.append(begins[1:], len(first)), self.starts[process])
@@ -118,10 +122,10 @@ class _Network:
         held = _closure(so_far[ends] - so_far[begins], sources, targets, self.scope.ends)
         return held if isinstance(held, str) else np.append(held, True)[node]
 
-    def _paid(self) -> bool:
-        """Whether what each event adds is taken away by the events that send to it: then nothing is gained at all.
+    def _gains_nothing(self) -> bool:
+        """Whether each event's gain is cancelled by the events that send to it, so that the empty cut is heaviest.
 
-        So it is with the fewest messages in flight, of which little can be joined.
+        This is the case for the minimum of messages in flight, where few events could be merged.
         """
         gain = np.maximum(self.weights, 0)
         once, share = np.zeros(len(gain), np.bool_), np.zeros(len(gain), np.int64)
@@ -134,10 +138,10 @@ class _Network:
 
 
 def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDArray[np.bool_] | Statement:
-    """The nodes of a closure of largest weight: with each target its source, -1 for one that is in all of them.
+    """The nodes of a maximum closure, which contains the source of each of its targets. Source -1 is always in it.
 
-    What is gained flows to what is lost along the edges, as much as can; a closure of largest weight is what is still
-    reached from gains that are left over. ends: when to give up, by the monotonic clock.
+    As much as possible flows along the edges from gains to losses. The closure is whatever the remaining gains still
+    reach. ends: the deadline, on the monotonic clock.
     """
     count = len(weights)
     supply, demand = np.maximum(weights, 0), np.maximum(-weights, 0)
@@ -155,7 +159,7 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     room = np.where(order < len(arcs), UNBOUNDED, 0)
     level = np.empty(count, np.int64)
     loops = kernels("flow", work=16 * (len(order) + count))
-    steps = STEPS + count
+    steps = STEPS_PER_TURN + count
     while loops.distances(starts, heads, room, supply, demand, level):
         cursor, done = starts[:-1].copy(), False
         while not done:
@@ -168,7 +172,7 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
 
 
 def _of_events(scope: Scope, levels: Levels) -> _Network:
-    """All events of the scope, with the messages between them."""
+    """The network of all events of the scope, and the messages between them."""
     order, low, high = scope.order, scope.low.counts, scope.high.counts
     starts = np.concatenate([[0], np.cumsum(high - low)]).astype(np.int64)
     weights = np.zeros(int(starts[-1]), np.int64)
@@ -183,68 +187,68 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
     return _Network(scope, weights, starts, places[0], places[1])
 
 
-def _of_steps(scope: Scope, levels: Levels) -> _Network | Statement:
-    """The events that change the total, with what each needs of others and its predecessor does not."""
-    steps = scope.steps({p: changed(level) for p, level in levels.items()})
-    if isinstance(steps, str):
-        return steps
-    before = np.zeros_like(steps.needs)
-    before[1:] = steps.needs[:-1]
-    before[steps.starts[:-1][np.diff(steps.starts) > 0]] = 0
-    process = np.repeat(np.arange(len(steps.starts) - 1), np.diff(steps.starts))
-    targets, p = np.nonzero(steps.needs > before)
+def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
+    """The network of the events that change the total, each with the dependencies that its predecessor lacks."""
+    relevant = scope.relevant({p: changed(level) for p, level in levels.items()})
+    if isinstance(relevant, str):
+        return relevant
+    before = np.zeros_like(relevant.needs)
+    before[1:] = relevant.needs[:-1]
+    before[relevant.starts[:-1][np.diff(relevant.starts) > 0]] = 0
+    process = np.repeat(np.arange(len(relevant.starts) - 1), np.diff(relevant.starts))
+    targets, p = np.nonzero(relevant.needs > before)
     apart = p != process[targets]
     targets, p = targets[apart], p[apart]
-    sources = steps.starts[p] + steps.needs[targets, p] - 1
-    return _Network(scope, _weights(steps, levels), steps.starts, sources, targets, steps)
+    sources = relevant.starts[p] + relevant.needs[targets, p] - 1
+    return _Network(scope, _weights(relevant, levels), relevant.starts, sources, targets, relevant)
 
 
-def _weights(steps: Steps, levels: Levels) -> Int64:
-    """What each of the events adds."""
+def _weights(relevant: RelevantEvents, levels: Levels) -> Int64:
+    """The weight of each relevant event."""
     none = np.empty(0, np.int64)
-    added = [np.diff(levels[p][at]) if p in levels else none for p, at in enumerate(steps.states)]
+    added = [np.diff(levels[p][at]) if p in levels else none for p, at in enumerate(relevant.states)]
     return np.concatenate([none, *added])
 
 
 def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statement | None:
-    """A cut with exactly the number that a total is compared with, on a way from one cut to another, event by event.
+    """Looks for a cut whose total equals the compared number, along one path between two cuts.
 
-    The way goes from the first cut back to what both hold, and from there to the second. Where no event changes the
-    total by more than one, it meets every number between the two cuts' totals; else None means that this way does not.
-    A text says why it was not tried.
+    The path goes from the first cut down to their intersection, and up to the second. If no event changes the total by
+    more than one, it passes through every number in between. Otherwise None means only that this path misses the
+    number. A statement says why the search was not tried.
     """
-    steps = scope.steps({p: changed(level) for p, level in condition.levels.items()})
-    if isinstance(steps, str):
-        return steps
-    first, second = steps.counts_of(low), steps.counts_of(high)
+    relevant = scope.relevant({p: changed(level) for p, level in condition.levels.items()})
+    if isinstance(relevant, str):
+        return relevant
+    first, second = relevant.counts_of(low), relevant.counts_of(high)
     both = np.minimum(first, second)
-    weights, place = _weights(steps, condition.levels), steps.needs.sum(axis=1, dtype=np.int64)
-    process = np.repeat(np.arange(len(both)), np.diff(steps.starts))
-    index = np.arange(len(weights)) - steps.starts[process]
+    weights, place = _weights(relevant, condition.levels), relevant.needs.sum(axis=1, dtype=np.int64)
+    process = np.repeat(np.arange(len(both)), np.diff(relevant.starts))
+    index = np.arange(len(weights)) - relevant.starts[process]
     for end in (first, second):
         on_way = np.flatnonzero((index >= both[process]) & (index < end[process]))
-        on_way = on_way[order_by(place[on_way])]  # who knows more comes later
-        total = value(condition.levels, steps.cut(both)) + np.concatenate([[0], np.cumsum(weights[on_way])])
+        on_way = on_way[order_by(place[on_way])]  # An event that knows more comes later.
+        total = value(condition.levels, relevant.cut(both)) + np.concatenate([[0], np.cumsum(weights[on_way])])
         hit = np.flatnonzero(total == condition.number)
         if len(hit):
-            return steps.cut(both + np.bincount(process[on_way[: hit[0]]], minlength=len(both)))
+            return relevant.cut(both + np.bincount(process[on_way[: hit[0]]], minlength=len(both)))
     return None
 
 
 def possible(scope: Scope, condition: Sum) -> Extreme:
-    """Whether some cut of the scope has a total that compares so: a cut; a reason why that is not decided; a number
-    without a cut, where no extreme decides it; or nothing of these: no cut has.
+    """Whether some cut of the scope satisfies the comparison of a total.
 
-    The cut may hold events of which it is not known what precedes them.
+    The result has a cut if one does, and a reason if that is undecided. It has only a value if the extremes do not
+    settle the question, and nothing if no cut satisfies it. The cut may contain events whose past is unknown.
     """
     ends: list[Extreme] = []
     for largest in (True, False):
         if condition.operator in (("<", "<=") if largest else (">", ">=")):
             continue
-        found = extreme(scope, condition.levels, largest)
-        if found.value is None or (OPERATORS[condition.operator](found.value, condition.number)):
-            return found
-        ends.append(found)
+        bound = extreme(scope, condition.levels, largest)
+        if bound.value is None or (OPERATORS[condition.operator](bound.value, condition.number)):
+            return bound
+        ends.append(bound)
     if condition.operator != "==":
         return Extreme(None, None)
     high, low = ends
