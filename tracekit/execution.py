@@ -1,4 +1,4 @@
-"""Execution: one run under analysis; what is derived from its trace is computed once, when first asked for."""
+"""`Execution`: one run under analysis. Everything derived from its trace is computed on first use, and only once."""
 
 from __future__ import annotations
 
@@ -30,18 +30,19 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Options:
-    """What the caller may set of an analysis.
+    """The caller's settings for an analysis.
 
     Attributes
     ----------
-    model: sequential specification, ``kv`` or ``NAME:fail=asserts,nil=any``; None: the trace's own, or inferred.
-    skew_ns: bound on how far recorders' clocks differ; 0: one shared clock.
-    budget_s: work that each search may do, as seconds of a usual machine.
-    never: expressions (`tracekit.order.expressions`) that no global state may fulfil.
-    inevitable: expressions that every observation must pass through.
+    model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses the declared or
+        inferred one.
+    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.real_time` decides.
+    budget_s: the work that each search may do, in seconds on a typical machine.
+    never: expressions (`tracekit.order.expressions`) that no global state may satisfy.
+    inevitable: expressions that every observation must satisfy at some point.
     causality: what orders operations for the causal checks: ``sessions``, ``messages`` or ``both``.
-    monitors: your own rules and specifications (`tracekit.monitors`): the objects, ``file.py`` or ``file.py:NAME``.
-    listed: how many violations of a check are described; all are counted.
+    monitors: your own rules and specifications (`tracekit.monitors`), as objects, ``file.py`` or ``file.py:NAME``.
+    listed: how many violations of a check are described. All of them are counted.
     """
 
     model: str | Model | None = None
@@ -54,19 +55,19 @@ class Options:
     listed: int = 20
 
 
-STEPS = 10_000_000
-"""Steps that stand for a second: about as many as compiled code takes in one."""
+STEPS_PER_SECOND = 10_000_000
+"""The steps that count as one second, which is about what compiled code takes."""
 
 
 @dataclass
 class Budget:
-    """Work that a search may still do. It is counted and not timed, so that a history gets the same answer everywhere.
+    """The work that a search may do. It counts steps instead of time, so a history gets the same verdict everywhere.
 
     Attributes
     ----------
-    seconds: what may be taken, at `STEPS` for each second.
-    steps: those taken, as the searches say.
-    interrupted: somebody pressed Ctrl-C, and the work was left where it stood: nothing is left either.
+    seconds: the allowance, at `STEPS_PER_SECOND` per second.
+    steps: the steps that searches have charged so far.
+    interrupted: whether the user pressed Ctrl-C, which also leaves no budget.
     """
 
     seconds: float
@@ -74,24 +75,24 @@ class Budget:
     interrupted: bool = False
 
     def take(self, steps: int) -> None:
-        """Counts work that was done; what Python does costs about a hundred steps a line."""
+        """Charges work that was done. A line of Python costs about a hundred steps."""
         self.steps += steps
 
     @property
     def left(self) -> float:
-        """What is left, as seconds; negative when overdrawn."""
-        return -1.0 if self.interrupted else self.seconds - self.steps / STEPS
+        """The remaining seconds, which are negative once the budget is exceeded."""
+        return -1.0 if self.interrupted else self.seconds - self.steps / STEPS_PER_SECOND
 
     @property
     def spent(self) -> Statement:
-        """Why nothing is left, as a reason for unknown."""
+        """The reason for UNKNOWN when nothing is left."""
         if self.interrupted:
             return Statement(Why.INTERRUPTED, "interrupted")
         return Statement(Why.BUDGET, f"{self.seconds:g} s budget spent")
 
 
 class Interrupted(KeyboardInterrupt):
-    """Raised by a check that was interrupted and has something to show: what it found until then."""
+    """Raised by a check that was interrupted, with what it had found until then."""
 
     def __init__(self, result: CheckResult) -> None:
         super().__init__("interrupted")
@@ -99,12 +100,12 @@ class Interrupted(KeyboardInterrupt):
 
 
 class Execution:
-    """One run under analysis. Never changes its trace.
+    """One run under analysis. It never changes its trace.
 
     Parameters
     ----------
     trace: the recorded events. If the model names a transactional workload, its calls are restated as transactions.
-    options: what the caller set.
+    options: the caller's settings.
     """
 
     def __init__(self, trace: Trace, options: Options | None = None) -> None:
@@ -116,7 +117,7 @@ class Execution:
 
     @cached_property
     def program_order(self) -> ProgramOrder:
-        """Each process's events in its own order."""
+        """Each process's events in program order."""
         return ProgramOrder.of(self.trace)
 
     @cached_property
@@ -131,28 +132,31 @@ class Execution:
 
     @cached_property
     def operations(self) -> Operations:
-        """What clients invoked and what they were answered."""
+        """The clients' invocations and responses."""
         return operations_of(self.trace, self.program_order, lambda: self.happens_before, self.options.skew_ns)
 
     @property
     def topics(self) -> frozenset[str]:
-        """What the run is about: kinds of events, functions that clients call, columns, the domains of events and
-        fields (``raft``); ``model`` and ``expression`` where one was given. O(n)."""
+        """What the run is about, for choosing checks. O(n).
+
+        The topics are the kinds of events, the functions that clients call, the columns, and domains such as ``raft``.
+        ``model`` and ``expression`` are included if one was given.
+        """
         trace, f = self.trace, self.trace.get("f")
-        found = [kind.label for kind in Kind if trace.is_kind(kind).any()]
-        found += [name.partition(".")[0] for name in (*trace.names, *trace.columns)]
-        found += f.texts.to_pylist() if f is not None and f.texts is not None else []
+        topics = [kind.label for kind in Kind if trace.is_kind(kind).any()]
+        topics += [name.partition(".")[0] for name in (*trace.names, *trace.columns)]
+        topics += f.texts.to_pylist() if f is not None and f.texts is not None else []
         given = {"model": self.model_name, "expression": self.options.never or self.options.inevitable}
-        return frozenset([*found, *filter(given.get, given)])
+        return frozenset([*topics, *filter(given.get, given)])
 
     @property
     def model_name(self) -> str | None:
-        """The model that the caller or else the run names, without its options."""
+        """The name of the requested or declared model, without its options."""
         model = self.options.model or self.trace.run.model
         return f"<{model.name}>" if isinstance(model, Model) else model and model.partition(":")[0].strip()
 
     def derive(self, function: Callable[[Execution], T]) -> T:
-        """`function` of this execution, computed once: several checks may rest on the same reading of the events."""
+        """Returns ``function(self)``, computed only once, so that checks can share their work."""
         if function not in self._derived:
             self._derived[function] = function(self)
         result: T = self._derived[function]
@@ -174,7 +178,7 @@ class Execution:
         return other
 
     def unusable(self, name: str) -> str:
-        """Why a column cannot be read: it is missing, or not of its type; empty where it can."""
+        """Why a column cannot be read, because it is missing or has the wrong type; empty if it can."""
         column = self.trace.columns.get(name)
         field = FIELD.get(name) or domain_fields().get(name)
         if column is None:
@@ -185,7 +189,7 @@ class Execution:
         return ""
 
     def witness(self, rows: Iterable[int | tuple[int, str]]) -> tuple[WitnessEvent, ...]:
-        """Events by row, each with its own words or with those that the check gives it."""
+        """The witness events for some rows. A row may come with a description that replaces the default one."""
         out = []
         for entry in rows:
             row, text = entry if isinstance(entry, tuple) else (entry, self.text(entry))
@@ -194,11 +198,11 @@ class Execution:
         return tuple(out)
 
     def text(self, row: int) -> str:
-        """What an event did, in a few words."""
+        """A short description of an event."""
         return describe(self.trace.fields(int(row)), Kind(self.trace.kind[row]).label)
 
     def edge(self, start: int, end: int, reason: str | None = None) -> Edge:
-        """A tie between two events; without a reason, the one that happens-before gives."""
+        """A witness edge between two events. The default reason is the one that happens-before gives."""
         receive = self.carrier(int(start), int(end))
         message = None
         if receive is not None and (reason is None or code_of(reason) == Link.MESSAGE):
@@ -208,13 +212,18 @@ class Execution:
         return Edge(self.trace.event(int(start)), self.trace.event(int(end)), reason, message)
 
     def carrier(self, start: int, end: int) -> int | None:
-        """The receive by which one process's event became known at another's: the last one up to `end` whose message
-        was sent at `start` or after it there. None where no single message did, or none has an id."""
+        """The receive through which an event became known to another process's event.
+
+        It is the last receive up to `end` whose message was sent by the process of `start`, at or after `start`. None
+        if no single message links them, or if messages have no ids.
+        """
         process, order = self.trace.process, self.happens_before
         last = int(order.last_receive[end])
         if process[start] == process[end] or last < 0 or order.recovered is not None:
             return None
         receives = order.receives[order.starts[process[end]] : last + 1]
         sends = self.messages.send_of[receives]
-        told = (process[sends] == process[start]) & (self.program_order.index[sends] >= self.program_order.index[start])
-        return int(receives[told][-1]) if told.any() else None
+        from_start = (process[sends] == process[start]) & (
+            self.program_order.index[sends] >= self.program_order.index[start]
+        )
+        return int(receives[from_start][-1]) if from_start.any() else None

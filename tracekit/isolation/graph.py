@@ -9,7 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Statement
-from tracekit.execution import STEPS, Budget
+from tracekit.execution import STEPS_PER_SECOND, Budget
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.transactions import Transactions
@@ -91,7 +91,7 @@ class Graph:
         asked = np.flatnonzero(source < target)
         asked = asked[order_by(source[asked])]
         closes_cycle, reached = np.zeros(len(others), np.bool_), np.zeros(len(asked), np.bool_)
-        limit = int(min(max(self.budget.left, 1) * STEPS * EDGES_PER_STEP, 2**62))
+        limit = int(min(max(self.budget.left, 1) * STEPS_PER_SECOND * EDGES_PER_STEP, 2**62))
         steps = self._run.reachability(*self.forward, order, source[asked], target[asked], limit, reached)
         self.budget.take(int(steps) // EDGES_PER_STEP + 2 * len(others))
         closes_cycle[asked] = reached

@@ -1,4 +1,4 @@
-"""Which of two events came first in real time, as far as that is certain."""
+"""Which of two events of a timeline certainly came first in real time."""
 
 from __future__ import annotations
 
@@ -14,25 +14,26 @@ from tracekit.rules.timeline import Timeline
 
 
 class RealTime:
-    """The order of some events in real time: by messages; where they say nothing, by one recorder's total order, else
-    by the simulator's clock, else by the processes' clocks within the declared bound on their difference.
+    """The real-time order of some events.
 
-    `Past` is another question: what a process could know.
+    Messages decide first. Where they say nothing, a single recorder's order decides, or else the simulator's clock, or
+    else the processes' clocks as far as `compare_clocks` allows. `Past` answers a different question: what a process
+    could know.
 
     Parameters
     ----------
     timeline: the events.
-    at: the places of those that matter: a clock is used if all of them have a reading of it.
-    in_file_order: whether their order in the file counts where nothing better is recorded.
+    at: the positions of the events that matter. A clock is used only if all of them have a reading.
+    in_file_order: whether to use file order if nothing better is recorded.
 
     Attributes
     ----------
-    clock: the column of readings that times may be added to; empty where there is none.
-    reading: int64, shape (n,): by place; 0 where there is none.
-    skew: by how much readings of two processes may differ at one moment.
-    assumed: whether the processes' clocks are taken for one shared clock, since nothing is declared.
-    total: whether one order of all events decides, and no clocks of several processes.
-    text: what the order rests on.
+    clock: the column of readings to which durations can be added; empty if there is none.
+    reading: int64, shape (n,): the reading at each position, or 0.
+    skew: how far the clocks of two processes may differ.
+    assumed: whether the processes are assumed to share one clock because nothing is declared.
+    total: whether one total order of all events decides, rather than several clocks.
+    text: the assumption that says where the order comes from.
     """
 
     def __init__(self, timeline: Timeline, at: Int64, in_file_order: bool = False) -> None:
@@ -50,65 +51,65 @@ class RealTime:
             clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
             self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
             differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
-        self._moment: Int64 | None = self.reading if self.clock else None
+        self._time: Int64 | None = self.reading if self.clock else None
         self.total, text = self.clock == "true_time_ns", differ or "happens-before only"
         if timeline.one_recorder:
-            self._moment, self.total, text = timeline.numbers("index"), True, "index (one recorder)"
+            self._time, self.total, text = timeline.numbers("index"), True, "index (one recorder)"
         elif self.total:
             text = "the simulator's clock"
         elif in_file_order and not self.clock:
-            self._moment, self.total, text = timeline.rows, True, "file order (assumed: one recorder)"
+            self._time, self.total, text = timeline.rows, True, "file order (assumed: one recorder)"
         self.text = Statement(Assumed.REAL_TIME, text)
 
     def before(self, first: Int64, second: Int64) -> Bool:
-        """Whether events certainly came before others, pair by pair. O(1) a pair."""
+        """Whether each event in `first` certainly came before its partner in `second`. O(1) per pair."""
         rows, process = self.timeline.rows, self.timeline.process
         precedes = self.timeline.execution.happens_before.precedes
         causal: Bool = precedes(rows[first], rows[second])
-        if self._moment is None:
+        if self._time is None:
             return causal
-        timed = self._moment[first] < self._moment[second]
+        timed = self._time[first] < self._time[second]
         if not self.total:
             gap = self.skew[process[first], process[second]]
-            timed = (gap < UNDECLARED) & (
-                self._moment[first] + np.where(gap < UNDECLARED, gap, 0) < self._moment[second]
-            )
+            timed = (gap < UNDECLARED) & (self._time[first] + np.where(gap < UNDECLARED, gap, 0) < self._time[second])
         return causal | (timed & ~precedes(rows[second], rows[first]))
 
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
-        """The moments of some events, and by how much any two may be off; None if they cannot be compared."""
+        """The times of some events and the largest skew between them; None if they cannot be compared."""
         among = unique(self.timeline.process[at.ravel()])
         skew = 0 if self.total else self.skew.largest(among)
-        return None if self._moment is None or skew >= UNDECLARED else (self._moment[at], skew)
+        return None if self._time is None or skew >= UNDECLARED else (self._time[at], skew)
 
     def passed(self, since: Int64, until: Int64, at: Int64) -> Answers:
-        """Whether moments had come at events, pair by pair: each lies between two events, or is one.
+        """Whether an instant had passed at each event in `at`. Each instant lies between two events, or is one.
 
-        since: it had not come at that one. until: it had at that one; -1: of none is that known.
+        since: an event at which it had not yet passed. until: one at which it had, or -1 if none is known.
         """
         come = (until >= 0) & ((until == at) | self.before(until, at))
         return np.where(come, YES, np.where((since == at) | self.before(at, since), NO, MAYBE))
 
     def excuse(self, *pairs: tuple[int, int]) -> dict[str, int]:
-        """The smallest difference of clocks with which one of some pairs of events may have come in the other order, as
-        a fact of a violation; nothing where that does not rest on clocks that are taken for one."""
+        """The smallest skew that could reverse one of some pairs of events, as a fact for a violation.
+
+        It is empty unless their order rests on the assumption of one shared clock.
+        """
         first, second = np.array(pairs, np.int64).reshape(-1, 2).T
         rows, gaps = self.timeline.rows, self.reading[second] - self.reading[first]
         gaps = gaps[~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)]
         return {"excused_by_skew_ns": int(gaps.min())} if self.assumed and not self.total and len(gaps) else {}
 
-    def shows(self, moment: Int64, process: Int64, at: Int64) -> Answers:
-        """Whether a moment on the clock of a process had been reached at events, pair by pair."""
+    def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
+        """Whether each time on the clock of a process had been reached at the corresponding event."""
         gap = self.skew[process, self.timeline.process[at]]
         usable = self.known[at] & (gap < UNDECLARED)
         gap, there = np.where(usable, gap, 0), self.reading[at]
-        return np.where(usable & (moment + gap <= there), YES, np.where(usable & (there + gap < moment), NO, MAYBE))
+        return np.where(usable & (time + gap <= there), YES, np.where(usable & (there + gap < time), NO, MAYBE))
 
     def in_order(self, at: Int64) -> Int64:
-        """Row numbers that sort events into an order that agrees with what is certain, mostly: a guide, no evidence."""
+        """Indices that sort events roughly by real time. The order is a heuristic, not evidence."""
         rows = self.timeline.rows[at]
         lamport = self.timeline.execution.happens_before.lamport(rows)
-        return np.lexsort((rows, lamport) if self._moment is None else (rows, lamport, self._moment[at]))
+        return np.lexsort((rows, lamport) if self._time is None else (rows, lamport, self._time[at]))
 
 
 def _usable(timeline: Timeline, name: str, at: Int64) -> bool:

@@ -16,7 +16,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.consistency.findings import Undecided
 from tracekit.consistency.subhistories import Subhistories
-from tracekit.execution import STEPS, Budget
+from tracekit.execution import STEPS_PER_SECOND, Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
 from tracekit.history.operations import NEVER
@@ -266,7 +266,7 @@ class Sweep:
             budget.interrupted = True
             return layout.OVERFLOW, budget.spent
         except OutOfTime as late:
-            budget.take(int(max(budget.left, 0) * STEPS) + 1)
+            budget.take(int(max(budget.left, 0) * STEPS_PER_SECOND) + 1)
             return layout.OVERFLOW, budget.spent.reworded(f"{budget.spent} {late}")
 
     def _advance(self, budget: Budget, scale: int) -> tuple[int, Statement | None]:
@@ -331,7 +331,7 @@ class Sweep:
         seconds = (
             getattr(self.subhistories.actions.values, "seconds_taken", 0.0) - took
         )  # This is the time spent in the user's model.
-        return STEPS_PER_CALL * (len(self.known) - calls) + int(seconds * STEPS)
+        return STEPS_PER_CALL * (len(self.known) - calls) + int(seconds * STEPS_PER_SECOND)
 
     def give_up(self, reason: Statement) -> Undecided:
         """Gives up on the current key and moves to the next."""
