@@ -22,7 +22,7 @@ VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
     monkeypatch.setattr(engine, "_loaded", {})
-    monkeypatch.setattr(engine, "_missed", set())
+    monkeypatch.setattr(engine, "_cache_misses", set())
 
 
 def runs_compiled(work: int) -> bool:
@@ -44,7 +44,7 @@ def test_what_lies_ready_is_used_where_loading_pays(monkeypatch: pytest.MonkeyPa
 
 
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
-    little, out = engine.kernels("order", engine.COMPILE_FROM // engine.FURTHER), np.empty(4, np.int64)
+    little, out = engine.kernels("order", engine.COMPILE_FROM // engine.LATER_LOAD_SPEEDUP), np.empty(4, np.int64)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 1

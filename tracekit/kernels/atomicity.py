@@ -1,18 +1,18 @@
-"""Whether some order of the operations, as real time allows, gives every read one of the last one or two writes.
+"""k-atomicity for k = 1 or 2: whether some order consistent with real time gives every read one of the last k writes.
 
-Golab, Hurwitz and Li, On the k-atomicity-verification problem, ICDCS 2013: limited backtracking. The order is built
-from its end, in epochs. An epoch begins with a write that ended before no other one began. What it has behind it is
-settled: reads that began after it was done, and are of other writes, stand behind it, so they are all of one write,
-which is the next before it; and so on until no such reads are left. An epoch that comes to its end never has to be
-taken back: what remains has an order if the whole has one, and then the epoch fits behind it. So only the write that
-an epoch begins with is tried; one that fails is undone.
+This is the limited backtracking of Golab, Hurwitz and Li, On the k-atomicity-verification problem, ICDCS 2013. The
+order is built from its end, in epochs. An epoch starts with a write that did not end before any other began. Reads of
+other writes that began after it was done must follow it, so they must all read the write just before it. That repeats
+until no such reads remain. A completed epoch is never undone, because the rest has an order if the whole has one. So
+only the first write of an epoch is guessed, and undone if it fails.
 
-Reads of a write stand behind it and before the next one, unless they began after that was done. A write is done when
-it, or the first of its reads, has ended; nothing that began later may stand before it.
+The reads of a write go between it and the next write, unless they began after that one was done. A write is *done* when
+it or its first read has ended. Nothing that began later may precede it.
 
-Writes and reads are places, key after key, ascending by `start` within each. of: the reads of each write, from
-``of_first[w]`` to ``of_first[w + 1]``. by_done: the writes of each key, the last done first. tails: behind which place
-all writes, and all reads, are gone.
+Writes and reads are indices, sorted by key and then by `start`.
+of: the reads of each write w, from ``of_first[w]`` to ``of_first[w + 1]``.
+by_done: the writes of each key, latest done first.
+tails: the indices from which all writes, and all reads, have been placed.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def epoch(
     trail_read: Array,
     tails: Array,
 ) -> tuple[int, int]:
-    """Takes the epoch that begins with a write; returns how many writes it has, 0 if there is none, and its steps."""
+    """Places the epoch that starts with a write. Returns its number of writes (0 on failure) and the steps taken."""
     write, last, tail = begin, tails[0], tails[1]
     writes = reads = 0
     fits = True
@@ -105,8 +105,10 @@ def is_atomic(
     of: Array,
     most: int,
 ) -> int:
-    """Whether all keys are k-atomic, for k of 1 or 2. O(n log n) mostly, O(n^2) at worst: then undecided after `most`
-    steps."""
+    """Whether all keys are k-atomic, for k = 1 or 2. Usually O(n log n).
+
+    The worst case is O(n^2), so it returns UNDECIDED after `most` steps.
+    """
     gone_write, gone_read = np.zeros(len(start), np.bool_), np.zeros(len(read_start), np.bool_)
     trail_write, trail_read = np.empty(len(start), np.int64), np.empty(len(read_start), np.int64)
     tails = np.empty(2, np.int64)

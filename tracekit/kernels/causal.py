@@ -1,17 +1,17 @@
-"""Causal order of the operations of sessions, as vector clocks of writes, and what reads demand of it.
+"""Causal order of sessions as vector clocks of writes, and the edges that reads force in it.
 
-Nodes are the operations, chain after chain, so that a chain is a range of numbers. A clock has one number a chain: all
-nodes of that chain below it are in the past. So u is in the past of a clock exactly if u < clock[chain of u], and 0 is
-the empty past. The clock of a node counts the node itself.
+The nodes are the operations, numbered chain by chain. A clock has one number per chain, and all smaller nodes of that
+chain are in its past. So u is in the past of a clock exactly if u < clock[chain of u], and 0 is the empty past. A
+node's clock includes the node itself.
 
-nodes: shape (n, 4): chain, key, source (of a read the node of the write that it reads from; -1 the initial value, less
-for none), slot (the node's row among the clocks, -1 where it has none).
-heads: shape (n,), edges: shape (e, 2): edges that lead into a node, as linked lists: ``edges[heads[u]]`` holds the node
-where the edge starts and the place of the next edge, -1 at the end. Where edges start, nodes have clocks.
-key_groups: shape (keys + 1,): groups of each key; groups: shape (g + 1, 2): a chain that writes the key, and where its
-writes begin in `members`, which holds the writes by key, then node.
-
-reader: whose reads order the write before the read: ALL, NOBODY, or one chain.
+nodes: shape (n, 4): chain, key, source and slot. The source is the write that a read saw, -1 for the initial value, and
+    smaller if there is none. The slot is the node's row among the clocks, or -1.
+heads, edges: shapes (n,) and (e, 2): the incoming edges of each node as a linked list. ``edges[heads[u]]`` holds the
+    node where an edge starts and the index of the next edge, or -1. Every node where an edge starts has a clock.
+key_groups: shape (keys + 1,): where each key's groups begin.
+groups: shape (g + 1, 2): a chain that writes the key, and where those writes begin in `members`.
+members: the writes, sorted by key and node.
+reader: whose reads-from edges count: ALL, NOBODY, or one chain.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ NOBODY = -2
 
 @kernel
 def counts(reader: int, chain: int) -> bool:
-    """Whether the reads of a chain come after the writes that they read from."""
+    """Whether the reads-from edges of a chain count."""
     return chain == reader if reader >= 0 else reader == ALL
 
 
@@ -45,11 +45,12 @@ def clocks(
     waits_out: Array,
     reader: int,
 ) -> int:
-    """Clocks of all nodes with a slot, in an order that respects chains, reads-from and edges (Kahn).
+    """Computes the clocks of all nodes that have a slot, in topological order (Kahn). O(n k).
 
-    starts, ends: shape (k,), the first node of each chain and the one after its last; what is below is closed under
-    the order. cursor_out: how far each chain came; waits_out: the node that it waits for there, -1 where none.
-    Returns how many nodes were ordered: fewer than all where the relation has a cycle. O(n k).
+    starts, ends: shape (k,): each chain's first node and the one after its last. These ranges are closed under the
+        past.
+    cursor_out: where each chain stopped. waits_out: the node that it waits for there, or -1.
+    Returns the number of nodes ordered, which is less than all if there is a cycle.
     """
     k = len(starts)
     now = np.zeros((k, k), np.int32)
@@ -113,7 +114,7 @@ def clocks(
 
 @kernel
 def advance(now: Array, u: int, nodes: Array, heads: Array, edges: Array, clocks: Array, joins: bool) -> None:
-    """Takes a chain's running clock from before node u to behind it."""
+    """Advances a chain's running clock past node u."""
     k = len(now)
     slot = nodes[u, 3]
     if slot >= 0:
@@ -134,7 +135,7 @@ def advance(now: Array, u: int, nodes: Array, heads: Array, edges: Array, clocks
 
 @kernel
 def last_below(members: Array, low: int, high: int, bound: int) -> int:
-    """The place of the last of ``members[low:high]`` below the bound, low - 1 where none is."""
+    """The index of the last of ``members[low:high]`` below the bound; low - 1 if there is none."""
     while low < high:
         middle = (low + high) // 2
         if members[middle] < bound:
@@ -145,8 +146,8 @@ def last_below(members: Array, low: int, high: int, bound: int) -> int:
 
 
 @kernel
-def joined(now: Array, kept: Array, slot_of: Array, until: Array, u: int, i: int) -> int:
-    """Takes the clock of a node into a running one; returns its slot if this was the last time, else -1."""
+def merge_clock(now: Array, kept: Array, slot_of: Array, until: Array, u: int, i: int) -> int:
+    """Merges a node's clock into a running one. Returns its slot if this was its last use, else -1."""
     slot = slot_of[u]
     for c in range(len(now)):
         now[c] = max(now[c], kept[slot, c])
@@ -169,11 +170,12 @@ def explains(
     k: int,
     room: int,
 ) -> bool:
-    """Whether each read returns the last write of its key in its past, by an order in which causes come first.
+    """Whether, in a given topological order, each read returns the last write of its key in its past. O(n k).
 
-    visits: the nodes in that order, each with the place up to which its clock is needed and its group of writes, -1:
-    none. place: of each node. room: how many clocks are needed at once. Only writes that stand behind the one that was
-    read can be wrong, so groups are kept with the last to write in front. O(n k).
+    Only writes after the one that was read can contradict it, so each key's groups are kept most recent first.
+
+    visits: the nodes in order, each with the position until which its clock is needed and its group of writes, or -1.
+    place: the position of each node. room: the most clocks that are needed at once.
     """
     now, kept = np.zeros((k, k), np.int32), np.empty((room, k), np.int32)
     slot_of, until, free = np.full(len(nodes), -1, np.int32), np.full(room, -1, np.int32), np.arange(room)
@@ -184,13 +186,13 @@ def explains(
         u, g = visits[i, 0], visits[i, 2]
         c, key, source = nodes[u, 0], nodes[u, 1], nodes[u, 2]
         if source >= 0 and nodes[source, 0] != c:
-            slot = joined(now[c], kept, slot_of, until, source, i)
+            slot = merge_clock(now[c], kept, slot_of, until, source, i)
             if slot >= 0:
                 free[vacant] = slot
                 vacant += 1
         e = heads[u]
         while e >= 0:
-            slot = joined(now[c], kept, slot_of, until, edges[e, 0], i)
+            slot = merge_clock(now[c], kept, slot_of, until, edges[e, 0], i)
             if slot >= 0:
                 free[vacant] = slot
                 vacant += 1
@@ -239,16 +241,17 @@ def overwritten(
     last: int,
     reader: int,
 ) -> int:
-    """For the reads of one chain, nodes first..last-1, a write of the key in between: WriteCORead, WriteCOInitRead.
+    """Finds the overwritten reads among the nodes first..last-1 of one chain: WriteCORead and WriteCOInitRead.
 
-    A read of w is wrong if another write w' of its key is in its past and has w in its own. Of each chain the last
-    write of the key in the read's past is enough to look at: if an earlier one has w in its past, so does the last.
-    Only where w itself is that last one are there none after w. A read of the initial value is wrong if any write of
-    its key is in its past. culprit_out: shape (n,), that write or -1. Returns how many reads are wrong.
-    O(chains that write the key, times log n) a read.
+    A read of w is wrong if its past has another write of the key that has w in its own past. Only each chain's last
+    write of the key in the read's past matters, because if an earlier one knows w, so does the last. A read of the
+    initial value is wrong if its past has any write of the key.
+
+    culprit_out: shape (n,): the overwriting write, or -1.
+    Returns the number of wrong reads. Each read takes O(log n) per chain that writes its key.
     """
     now = np.zeros(clocks.shape[1], np.int32)
-    found = 0
+    wrong_reads = 0
     for u in range(first, last):
         chain = nodes[u, 0]
         advance(now, u, nodes, heads, edges, clocks, counts(reader, chain))
@@ -264,15 +267,15 @@ def overwritten(
                 continue
             w = members[at]
             if source == -1:
-                # The first write of the chain shows the most plainly what was missed.
+                # The chain's first write shows most clearly what was missed.
                 culprit_out[u] = members[low]
-                found += 1
+                wrong_reads += 1
                 break
             if w != source and source < clocks[nodes[w, 3], nodes[source, 0]]:
                 culprit_out[u] = w
-                found += 1
+                wrong_reads += 1
                 break
-    return found
+    return wrong_reads
 
 
 @kernel
@@ -290,13 +293,14 @@ def conflicts(
     reader: int,
     count: int,
 ) -> int:
-    """Edges that the reads of one chain, nodes first..last-1, force: writes of the key in the past of a read of w come
-    before w.
+    """Finds the conflict edges that the nodes first..last-1 of one chain force.
 
-    found_out: shape (most, 3): from, to, read. A read of the initial value with a write of its key in its past is
-    given as an edge from that write to -1. Edges that the clocks imply are left out, and of each chain all but the
-    last. Written from `count` on; returns the new count, which may be larger than `most`: then the rest was not
-    written. O(chains that write the key, times log n) a read.
+    Every write of the key in the past of a read of w must precede w. For a read of the initial value, the edge leads to
+    -1. Only each chain's last such write is used, and edges that the clocks imply are omitted.
+
+    found_out: shape (most, 3): from, to and read, filled from index `count`.
+    Returns the new count. If that exceeds `most`, the rest was not written. Each read takes O(log n) per chain that
+    writes its key.
     """
     now = np.zeros(clocks.shape[1], np.int32)
     most = len(found_out)
@@ -324,12 +328,12 @@ def conflicts(
 
 
 @kernel
-def link(found: Array, heads: Array, edges: Array, start: int) -> None:
-    """Puts edges (from, to, ...) into the lists of what leads into each node, from place `start` of `edges` on."""
-    for i in range(len(found)):
-        edges[start + i, 0] = found[i, 0]
-        edges[start + i, 1] = heads[found[i, 1]]
-        heads[found[i, 1]] = start + i
+def link(new_edges: Array, heads: Array, edges: Array, start: int) -> None:
+    """Adds edges (from, to, ...) to the lists of incoming edges, using `edges` from index `start`."""
+    for i in range(len(new_edges)):
+        edges[start + i, 0] = new_edges[i, 0]
+        edges[start + i, 1] = heads[new_edges[i, 1]]
+        heads[new_edges[i, 1]] = start + i
 
 
 @kernel
@@ -344,11 +348,12 @@ def followers(
     last: int,
     count: int,
 ) -> int:
-    """Edges that the reads of one chain, nodes first..last-1, force where one order holds for all: a read of w comes
-    before every write of the key that comes after w; a read of the initial value before every write of the key.
+    """Finds the edges from the reads first..last-1 of one chain that a single order for all clients forces.
 
-    Of each chain the first such write is enough. found_out, count: as of `conflicts`. Edges that the clocks imply are
-    left out. All nodes have clocks.
+    A read of w precedes every write of the key that follows w, and a read of the initial value precedes them all. Only
+    each chain's first such write is used, and edges that the clocks imply are omitted. All nodes must have clocks.
+
+    found_out, count: see `conflicts`.
     """
     most = len(found_out)
     for u in range(first, last):

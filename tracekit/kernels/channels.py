@@ -8,11 +8,11 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def overtaken(channel: Int64, sent: Int64, last_out: Int64, before_out: Int64) -> None:
-    """Which messages arrived after one of their channel that was sent later. O(messages).
+    """Finds the messages that arrived after a later-sent message of their channel. O(messages).
 
-    channel, sent: for messages in the order in which their receiver took them, the channel and when they were sent.
-    last_out: of each channel the message, among those that arrived, that was sent last; before_out: the one that
-    overtook each; both -1 on entry.
+    channel, sent: the channel and send position of each message, in order of arrival.
+    last_out: for each channel, the last-sent message that has arrived; -1 on entry.
+    before_out: the message that overtook each one; -1 on entry.
     """
     for i in range(len(channel)):
         last = last_out[channel[i]]

@@ -1,4 +1,4 @@
-"""Local validation of recorded timestamps: each event against the one before it at its process and its send."""
+"""Validates recorded timestamps locally, against each event's predecessor and its send."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ RECEIVE = 2
 CRASH = 7
 RESTART = 8
 STARTED = 1
-"""The most that a process's own component shows before its first event: some recorders count the start itself."""
-FAR = 1 << 40
-"""More events than are ever missing between two others; added up, it stays far from the largest number."""
+"""The largest own component before a process's first event. Some recorders count the start as an event."""
+MAX_MISSED = 1 << 40
+"""A cap on the number of missing events between two others, small enough that sums cannot overflow."""
 
 FINE = 0
 WENT_BACK = 1
@@ -25,20 +25,20 @@ FROM_THE_FUTURE = 5
 OWN_JUMPED = 6
 RESTART_RESET = 7
 CODES = 16
-"""What is found at a row: its error, and CODES times the component that shows it."""
+"""The result for a row is its error plus CODES times the component that shows it."""
 
 PRESENT = 1
-"""Bits of a row's state. It has a timestamp; rows without are passed over."""
+"""The bits of a row's state start here. This one says that the row has a timestamp. Other rows are skipped."""
 MUST_TICK = 2
-"""By every convention that the recorder may follow the event advances its process's clock."""
+"""The event advances its process's clock under every convention that the recorder may follow."""
 MAY_TICK = 4
-"""By one of them it does."""
+"""The event advances the clock under at least one of those conventions."""
 LEARNED = 8
-"""It may have received a message of which no send is known."""
+"""The event may have received a message whose send is unknown."""
 RESTARTED = 16
-"""Its process crashed or restarted since the timestamp before it."""
+"""The process crashed or restarted since its previous timestamp."""
 MISSED = 32
-"""The rest counts the events since the timestamp before it that have none: they may have ticked, and learned."""
+"""The remaining bits count the events without a timestamp since the previous one, which may have ticked or merged."""
 
 UNRESOLVED = 0
 ROOT = 1
@@ -51,10 +51,10 @@ def timed(
     rows: Int64, process: Int32, seq: Int64, kind: Int8, present: Bool,
     before_out: Int64, missed_out: Int64, restarted_out: Bool,
 ) -> None:  # fmt: skip
-    """What lies between each event's timestamp and the one before it at its process; the outputs are those of `Timed`.
+    """Finds what lies between each timestamp and its process's previous one. The outputs are those of `Timed`.
 
-    rows: every row, each process's in program order; empty: as they stand in the file. missed_out, restarted_out: zero
-    on entry; written where there is anything to tell, since memory that nobody touches costs nothing.
+    rows: all rows in program order; empty to use file order.
+    missed_out, restarted_out: zero on entry. Only nonzero values are written, because untouched memory costs nothing.
     """
     processes = 1
     for p in process:
@@ -78,7 +78,7 @@ def timed(
             if stopped[p]:
                 restarted_out[row] = True
         if missed > 0:
-            missed_out[row] = min(missed, FAR)
+            missed_out[row] = min(missed, MAX_MISSED)
         last[p] = row
         last_place[p] = place
         stopped[p] = stops
@@ -89,12 +89,14 @@ def ticks(
     kind: Int8, clock: Int64, present: Bool, before: Int64, missed: Int64, restarted: Bool, send_of: Int64,
     tick: int, counts_out: Int64,
 ) -> None:  # fmt: skip
-    """How many events kept, and how many advanced, the clock of their process: shape (3, 2), by `class_of`.
+    """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by `class_of`.
 
-    clock: shape (n,), of vectors the own component. tick: by how much an event advances it at most. An advance over a
-    gap or a restart does not tell; nor does one of a receive that had to pass its send, or whose send is not known; nor
-    one that is larger than others: events that are not recorded may have made it. send_of: empty where a message does
-    not move the clock.
+    An advance does not count if it spans a gap or a restart, or belongs to a receive that had to pass its send or whose
+    send is unknown. Nor does one that is larger than others, since unrecorded events may have caused it.
+
+    clock: shape (n,): the timestamp, or a vector's own component.
+    tick: the largest step that one event can make.
+    send_of: empty if messages do not affect the clock.
     """
     for row in range(len(kind)):
         earlier = before[row]
@@ -118,7 +120,7 @@ def ticks(
 
 @kernel
 def class_of(kind: int) -> int:
-    """Sends and receives each have a convention of their own; all else counts as internal (0)."""
+    """Sends and receives each have their own convention. Every other kind counts as internal (0)."""
     return kind if kind in (SEND, RECEIVE) else 0
 
 
@@ -127,7 +129,7 @@ def lamport_errors(
     kind: Int8, must: Bool, clock: Int64, present: Bool, before: Int64, restarted: Bool, send_of: Int64,
     found_out: Int64,
 ) -> None:  # fmt: skip
-    """What is wrong with each event's Lamport timestamp. must: by kind, whether such an event advances the clock."""
+    """Finds the error of each Lamport timestamp. must: for each kind, whether such an event must advance the clock."""
     for row in range(len(kind)):
         if not present[row]:
             continue
@@ -142,7 +144,7 @@ def lamport_errors(
 
 @kernel
 def own_error(here: int, earlier: int, brought: int, bits: int, highest: int) -> int:
-    """What is wrong with an event's own component, given the one before, the send's, and the largest so far."""
+    """The error in an event's own component, given the previous one, the send's, and the largest so far."""
     missed = bits // MISSED
     if brought - highest > missed:
         return FROM_THE_FUTURE
@@ -157,7 +159,7 @@ def own_error(here: int, earlier: int, brought: int, bits: int, highest: int) ->
 
 @kernel
 def other_error(here: int, earlier: int, brought: int, bits: int) -> int:
-    """What is wrong with what an event knows of another process."""
+    """The error in an event's component for another process."""
     if here < earlier:
         return RESTART_RESET if bits & RESTARTED else WENT_BACK
     if here < brought:
@@ -169,7 +171,7 @@ def other_error(here: int, earlier: int, brought: int, bits: int) -> int:
 
 @kernel
 def entry(row: int, component: int, offsets: Int64, clock: Int64) -> int:
-    """A component of a row's vector; vectors end in zeros, and no row (-1) knows nothing."""
+    """One component of a row's vector. It is 0 beyond the vector's end, and for row -1."""
     if row < 0 or component >= offsets[row + 1] - offsets[row]:
         return 0
     return int(clock[offsets[row] + component])
@@ -177,16 +179,16 @@ def entry(row: int, component: int, offsets: Int64, clock: Int64) -> int:
 
 @kernel
 def own_components(process: Int32, offsets: Int64, clock: Int64, components: int, own_out: Int64) -> None:
-    """Each event's own component; zero where its vector does not reach that far, or its process has none."""
+    """Extracts each event's own component. It is 0 if the vector is too short or the process has no component."""
     for row in range(len(process)):
         own_out[row] = entry(row, process[row], offsets, clock) if process[row] < components else 0
 
 
 @kernel
 def only_own_differs(here: int, earlier: int, brought: int, wide: int, own: int, clock: Int64) -> bool:
-    """Whether a vector is the largest of two others in all components but its own. Given where each begins.
+    """Whether a vector is the maximum of two others in all components but its own. Vectors are given by offset.
 
-    Without branches, so that a compiler compares several components at once.
+    The loop has no branches, so that the compiler can vectorize it.
     """
     differ = 0
     for c in range(wide):
@@ -205,11 +207,12 @@ def vector_errors(
     components: int,
     found_out: Int64,
 ) -> None:
-    """What is wrong with each event's vector timestamp, and in which component.
+    """Finds the error in each event's vector timestamp, and the component that has it.
 
-    rows: every row, each process's in program order; empty: as they stand in the file. state: per row, the bits above.
-    The rule (Fidge 1988, Mattern 1989): the largest of the previous event's vector and the send's, and one more in the
-    own component. Only those two are looked at, so an error is reported where it arises and not again downstream.
+    A vector must be the maximum of the previous event's and the send's, plus one in its own component (Fidge 1988,
+    Mattern 1989). Only those two are compared, so an error is reported where it arises and not again downstream.
+
+    rows: all rows in program order; empty to use file order. state: the bits above, for each row.
     """
     last, largest = np.full(components, -1, np.int64), np.zeros(components, np.int64)
     for i in range(len(process)):
@@ -255,10 +258,10 @@ def vector_errors(
 
 @kernel
 def separate(parent: Int64, role_out: Int8) -> int:
-    """Tells root causes from consequences; returns how many roots there are.
+    """Separates root causes from their consequences, and returns the number of roots.
 
-    parent: per error, the error that may explain it, or -1. One whose parent is itself explained stands for itself:
-    after a wrong value and its correction, the next error is a new one.
+    parent: for each error, the error that may explain it, or -1. An error whose parent is itself a consequence is a
+        root, because the next error after a wrong value and its correction is a new one.
     """
     roots = 0
     for i in range(len(parent)):
@@ -271,7 +274,7 @@ def separate(parent: Int64, role_out: Int8) -> int:
         role = CONSEQUENCE
         if at >= 0 and role_out[at] == ROOT:
             role = ROOT
-        # The uppermost takes the role opposite to what it hangs from; each further one the opposite of the one above.
+        # Roles alternate down the chain, starting with the opposite of the error that it hangs from.
         role = (CONSEQUENCE if role == ROOT else ROOT) if depth % 2 == 1 else role
         at = i
         while depth > 0:

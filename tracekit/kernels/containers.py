@@ -1,4 +1,4 @@
-"""Queues, stacks and priority queues into which no element goes twice: which order of elements is possible."""
+"""Finds a possible order of the distinct elements of queues, stacks and priority queues."""
 
 from __future__ import annotations
 
@@ -10,18 +10,20 @@ from tracekit.kernels.engine import kernel
 Array = NDArray[np.int64]
 
 NONE = 2**62
-"""In a tree: nothing here. Larger than every position."""
+"""An empty leaf of a tree. It is larger than every position."""
 
 
 @kernel
 def queue_order(key: Array, bounds: Array, sorted_by: Array, state: Array, order_out: Array, stuck_out: Array) -> int:
-    """Elements in an order in which they may enter and leave a queue; returns how many found a place.
+    """Orders elements so that they can enter and leave a queue, and returns how many were placed. O(n).
 
-    bounds: shape (4, n): per element, entering began and ended; the last operation at the head began, the first ended.
-    One element goes before another if it entered before the other began to, or if an operation saw it at the head
-    before one that saw the other there began. sorted_by: shape (4, n): elements by each row of bounds. state: zeros.
-    stuck_out: shape (keys, 3), filled with -1: where no order is left, the elements in each other's way; the last may
-    be missing. Positions of different keys do not overlap, and rise with the key. O(n).
+    One element precedes another if it entered before the other began to enter, or if it was seen at the head before an
+    operation that saw the other there began. The positions of different keys do not overlap, and rise with the key.
+
+    bounds: shape (4, n): the start and end of entering; the last start and the first end of an operation at the head.
+    sorted_by: shape (4, n): the elements sorted by each row of `bounds`.
+    state: zero on entry.
+    stuck_out: shape (keys, 3), -1 on entry: for a key without an order, two or three elements that block each other.
     """
     n = len(key)
     entering, heading, entered, headed, second = 0, 0, 0, 0, 0
@@ -57,7 +59,7 @@ def queue_order(key: Array, bounds: Array, sorted_by: Array, state: Array, order
                 if state[v] == 3:
                     ready[height] = v
                     height += 1
-        # An element is not in its own way, though it may be at the head for a while.
+        # An element does not block itself, although it may stay at the head for a while.
         second = max(second, headed + 1)
         while second < n and state[sorted_by[3, second]] >= 4:
             second += 1
@@ -79,7 +81,7 @@ def queue_order(key: Array, bounds: Array, sorted_by: Array, state: Array, order
 
 @kernel
 def put(tree: Array, i: int, value: int) -> None:
-    """Sets a leaf of a tree of minima: shape (2 * leaves,), the root at 1."""
+    """Sets a leaf of a minimum tree, which has shape (2 * leaves,) and its root at index 1."""
     i += len(tree) // 2
     tree[i] = value
     i //= 2
@@ -90,14 +92,14 @@ def put(tree: Array, i: int, value: int) -> None:
 
 @kernel
 def fill(tree: Array) -> None:
-    """Computes the inner nodes of a tree of minima from its leaves."""
+    """Computes the inner nodes of a minimum tree from its leaves."""
     for i in range(len(tree) // 2 - 1, 0, -1):
         tree[i] = min(tree[2 * i], tree[2 * i + 1])
 
 
 @kernel
 def find(tree: Array, low: int, high: int, bound: int) -> int:
-    """A leaf in low..high-1 of at most `bound`; -1: none. O(log n)."""
+    """Some leaf in low..high-1 whose value is at most `bound`, or -1. O(log n)."""
     leaves = len(tree) // 2
     left, right = low + leaves, high + leaves
     node = -1
@@ -121,7 +123,7 @@ def find(tree: Array, low: int, high: int, bound: int) -> int:
 
 @kernel
 def add(cover: Array, low: int, high: int, by: int) -> None:
-    """Adds to the leaves low..high-1 of a tree of minima with additions. cover: shape (2, 2 * leaves)."""
+    """Adds to the leaves low..high-1 of a minimum tree with lazy additions. cover: shape (2, 2 * leaves)."""
     leaves = cover.shape[1] // 2
     left, right = low + leaves, high + leaves
     first, last = left, right - 1
@@ -142,7 +144,7 @@ def add(cover: Array, low: int, high: int, by: int) -> None:
 
 @kernel
 def raise_minima(cover: Array, node: int) -> None:
-    """Computes the nodes above one anew."""
+    """Recomputes the ancestors of a node."""
     node //= 2
     while node >= 1:
         cover[0, node] = min(cover[0, 2 * node], cover[0, 2 * node + 1]) + cover[1, node]
@@ -151,9 +153,9 @@ def raise_minima(cover: Array, node: int) -> None:
 
 @kernel
 def first_zero(cover: Array, low: int, high: int) -> int:
-    """The first leaf in low..high-1 that is zero, where none is less; -1: none. O(log n)."""
+    """The first leaf in low..high-1 that is zero, or -1. No leaf may be negative. O(log n)."""
     leaves = cover.shape[1] // 2
-    # Nodes still to visit: node, sum of additions above it, its first leaf, its width; the leftmost on top.
+    # The stack of nodes to visit, leftmost on top: node, sum of the additions above it, first leaf, width.
     todo = np.empty((130, 4), np.int64)
     todo[0, 0], todo[0, 1], todo[0, 2], todo[0, 3] = 1, 0, 0, leaves
     height = 1
@@ -174,7 +176,7 @@ def first_zero(cover: Array, low: int, high: int) -> int:
 
 @kernel
 def release(trees: Array, at: int, low: int, high: int, nth: int, place_out: Array) -> int:
-    """Elements that need be in the stack for one moment only, and may have it at a cut: they find their place there."""
+    """Places at a cut the elements that can be pushed and popped there at once."""
     v = find(trees[2], low, high, at)
     while v >= 0:
         place_out[v, 0], place_out[v, 1], place_out[v, 2], place_out[v, 3] = at, at, nth, 1
@@ -189,22 +191,24 @@ def release(trees: Array, at: int, low: int, high: int, nth: int, place_out: Arr
 def stack_order(
     elements: Array, first: Array, trees: Array, cover: Array, parts: Array, place_out: Array, stuck_out: Array
 ) -> int:
-    """Between which cuts each element lies at the bottom of a stack; returns how many parts have no bottom.
+    """Finds the cuts between which each element is at the bottom of a stack. O(n log n).
 
-    A cut is a moment at which no element is certainly in the stack; there it may as well be empty. Between two cuts
-    that have none between them one element lies at the bottom from one to the other; which one of those that can, does
-    not matter, since the others find their places with it or without. Without it there may be new cuts.
+    A cut is a point at which no element is certainly on the stack, so it may as well be empty there. Between two
+    consecutive cuts, one element must stay at the bottom. It does not matter which candidate is chosen, because the
+    others can be ordered with or without it. Removing it may create new cuts.
 
-    elements: shape (4, n), by the first row: pushing ended, popping began, pushing began, popping ended, as points.
-    Element v is certainly in the stack at points strictly between the first two. first[p]: the first element whose
-    pushing ended at point p or later. trees: shape (3, 2 * leaves), cover: shape (2, 2 * leaves of points): filled with
-    NONE and zeros. parts: workspace, shape (points + 2, 2). place_out: shape (n, 4), filled with -1: cuts at which it
-    is pushed and popped, its number, and 1 if the two are one. stuck_out: shape (points, 2): parts without a bottom.
-    O(n log n).
+    elements: shape (4, n), sorted by the first row: the end of the push, start of the pop, start of the push and end of
+        the pop. An element is certainly on the stack strictly between the first two.
+    first: for each point, the first element whose push ended there or later.
+    trees, cover: shapes (3, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with zeros.
+    parts: scratch space of shape (points + 2, 2).
+    place_out: shape (n, 4), -1 on entry: the cuts of the push and the pop, a serial number, and 1 if the cuts are
+        equal.
+    stuck_out: shape (points, 2): the parts that have no bottom element. Their number is returned.
     """
     n, points = elements.shape[1], len(first) - 1
-    # Of those without a place: where pushing began; of those that may lie at the bottom here, where popping ended,
-    # negated; of those that need not be in the stack for longer than one moment, where popping began.
+    # Three trees over the unplaced elements: the start of each push; the negated end of the pop, for candidates for the
+    # bottom; and the start of the pop, for elements that can be pushed and popped at once.
     began, ends, backward = trees[0], trees[1], trees[2]
     leaves, covers = trees.shape[1] // 2, cover.shape[1] // 2
     for v in range(n):
@@ -272,11 +276,12 @@ def stack_order(
 
 @kernel
 def priority_moments(spans: Array, asked: Array, following: Array, preceding: Array, moment_out: Array) -> None:
-    """For operations that see an element at the head: the first and the last moment at which nothing better is there.
+    """For each operation that sees an element at the head, the first and last position with nothing better present.
 
-    spans: shape (2, n): elements from best to worst; each is certainly there strictly between two positions. asked:
-    shape (3, q): element, invocation, completion, sorted by element. following, preceding: 0..positions. moment_out:
-    shape (2, q): -1 where there is none. O((n + q + positions) alpha).
+    spans: shape (2, n): the elements from best to worst. Each is certainly present strictly between two positions.
+    asked: shape (3, q): element, invocation and completion, sorted by element.
+    following, preceding: union-find arrays that hold 0, 1, 2, ... on entry.
+    moment_out: shape (2, q): the positions, or -1. O((n + q + positions) alpha).
     """
     place = 0
     for v in range(spans.shape[1]):
@@ -296,7 +301,7 @@ def priority_moments(spans: Array, asked: Array, following: Array, preceding: Ar
 
 @kernel
 def root(parent: Array, at: int) -> int:
-    """Where the parents of a number lead, which are cut short by the way."""
+    """Finds the root in a union-find array, with path halving."""
     while parent[at] != at:
         parent[at] = parent[parent[at]]
         at = parent[at]

@@ -10,7 +10,7 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def first_above(values: Int32, begin: int, end: int, column: int, limit: int) -> int:
-    """The first row in [begin, end) of a column that never falls with a value above the limit; `end` for none."""
+    """The first row in [begin, end) whose value in a non-decreasing column exceeds the limit, or `end`."""
     while begin < end:
         middle = (begin + end) // 2
         if values[middle, column] > limit:
@@ -22,7 +22,7 @@ def first_above(values: Int32, begin: int, end: int, column: int, limit: int) ->
 
 @kernel
 def last_stop(stops: Int64, begin: int, end: int, limit: int) -> int:
-    """The largest of the ascending stops in [begin, end) that is not above the limit; 0, the start, for none."""
+    """The largest of the ascending stops in [begin, end) that does not exceed the limit, or 0."""
     first = begin
     while begin < end:
         middle = (begin + end) // 2
@@ -30,20 +30,23 @@ def last_stop(stops: Int64, begin: int, end: int, limit: int) -> int:
             end = middle
         else:
             begin = middle + 1
-    found: int = stops[begin - 1] if begin > first else 0
-    return found
+    stop: int = stops[begin - 1] if begin > first else 0
+    return stop
 
 
 @kernel
 def rollback(
     vectors: Int32, starts: Int64, ends: Int64, place: Int64, stops: Int64, stop_starts: Int64, counts_out: Int64
 ) -> int:
-    """Lowers a cut to the largest consistent one below it whose counts are stops; returns how many times it went down.
+    """Lowers a cut to the largest consistent one whose counts are stops. Returns the number of rollbacks.
 
-    vectors, starts, ends: vector rows of receives, where each process's begin, and up to where they are known. place:
-    place at its process of each receive. stops, stop_starts: ascending counts at which each process may stop, and where
-    each process's begin, shape (processes + 1,); no stops at all: everywhere. A process that knows more of another than
-    the cut holds goes back to before the receive that told it; whoever knows of what was taken back is asked again.
+    A process that knows more of another than the cut contains rolls back to before the receive that told it. Then every
+    process that knows of the undone events is checked again.
+
+    vectors, starts, ends: the receives' vectors, and each process's range of ordered receives.
+    place: the position of each receive within its process.
+    stops, stop_starts: the ascending counts at which each process may stop, and where each process begins in them,
+        shape (processes + 1,). If `stops` is empty, any count is allowed.
     """
     processes = len(starts) - 1
     anywhere = len(stops) == 0
@@ -74,14 +77,14 @@ def rollback(
 
 @kernel
 def condense(weights: Int64, requires: Int8, required: Int8, starts: Int64, first_out: Int8) -> int:
-    """Joins neighbouring events that some cut of largest weight holds both or neither; returns how many groups remain.
+    """Merges adjacent events that some heaviest cut contains both or neither of. Returns the number of groups.
 
-    weights, requires, required: of events, process after process in program order: what each adds, and whether it has
-    an edge from, or to, another event than its neighbours. starts: where each process's events begin. first_out: 0 on
-    entry; 1 where a group begins. Events before a process's first group are in every such cut.
+    An event with non-negative weight that needs only its predecessor joins that predecessor. An event with non-positive
+    weight that only its successor needs joins that successor.
 
-    An event that needs only its predecessor and takes nothing away is held wherever that one is. One that only its
-    successor needs, and that adds nothing, is held only where that one is.
+    weights, requires, required: for the events in program order, the weight and whether a message leads in or out.
+    starts: where each process's events begin.
+    first_out: 0 on entry; set to 1 where a group begins. Events before a process's first group are always in the cut.
     """
     groups = 0
     begin = np.empty(len(weights), np.int64)

@@ -1,7 +1,8 @@
-"""Scanning maps of EDN or JSON in bulk: where each key and value stands, and values as canonical JSON.
+"""Scans EDN or JSON maps in bulk: finds each key and value, and writes values as canonical JSON.
 
-Works on bytes. What is unusual (tags, discards, characters, floats, escapes, maps as values) is marked and left to a
-complete parser. With `json` set, ``:`` separates and ``;`` is no comment. Every function goes forward only: O(bytes).
+It works on bytes. Anything unusual (tags, discards, characters, floats, escapes, maps as values) is marked and left to
+a full parser. If `json` is set, ``:`` is a separator and ``;`` starts no comment. Nothing backtracks, so it is
+O(bytes).
 """
 
 from __future__ import annotations
@@ -17,17 +18,17 @@ MAX_KEYS = 62
 MAX_PAIRS = 256
 
 GOOD, UNUSUAL, NO_MAP, UNCLOSED, ODD, TWICE, TOO_MANY = range(7)
-"""What became of a top-level form."""
+"""The outcome of scanning a top-level form."""
 
 NULL, INTEGER, TEXT, OTHER = range(4)
-"""What a value is; OTHER: for the complete parser."""
+"""The type of a value. OTHER is left to the full parser."""
 
 Array = Any
 
 
 @kernel
 def skip_blank(text: Array, i: int, end: int, json: int) -> int:
-    """The place behind blanks, separators and comments."""
+    """The offset after whitespace, separators and comments."""
     while i < end:
         c = text[i]
         if c == 32 or c == 44 or 9 <= c <= 13 or (json and c == 58):
@@ -42,7 +43,7 @@ def skip_blank(text: Array, i: int, end: int, json: int) -> int:
 
 @kernel
 def skip_atom(text: Array, i: int, end: int, json: int) -> int:
-    """The place behind a number, name or keyword; at least one byte is taken."""
+    """The offset after a number, symbol or keyword. It consumes at least one byte."""
     i += 1
     while i < end:
         c = text[i]
@@ -56,7 +57,7 @@ def skip_atom(text: Array, i: int, end: int, json: int) -> int:
 
 @kernel
 def skip_string(text: Array, i: int, end: int) -> int:
-    """The place behind a string that begins at `i`; ``~place`` where the text ends inside it."""
+    """The offset after the string that starts at `i`; ``~end`` if the text ends inside it."""
     i += 1
     while i < end:
         c = text[i]
@@ -68,7 +69,7 @@ def skip_string(text: Array, i: int, end: int) -> int:
 
 @kernel
 def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
-    """The place behind the form at `i`; ``~place`` where no whole form stands there."""
+    """The offset after the form at `i`; the complement of the offending offset if the form is incomplete."""
     depth = 0
     while True:
         i = skip_blank(text, i, end, json)
@@ -92,7 +93,7 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
             if i < 0:
                 return i
         elif c == 35 and not json:
-            # A tag or a discard belongs to the form behind it; of #{ only the brace matters here.
+            # A tag or a discard belongs to the form that follows it. In #{ only the brace matters here.
             brace = i + 1 < end and text[i + 1] == 123
             i = i + 1 if brace else (i + 2 if i + 1 < end and text[i + 1] == 95 else skip_atom(text, i, end, json))
             continue
@@ -106,7 +107,7 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
 
 @kernel
 def same_bytes(text: Array, a: int, b: int, length: int) -> bool:
-    """Whether the text is the same at two places."""
+    """Whether the bytes at two offsets are equal."""
     k = 0
     while k < length and text[a + k] == text[b + k]:
         k += 1
@@ -115,7 +116,7 @@ def same_bytes(text: Array, a: int, b: int, length: int) -> bool:
 
 @kernel
 def key_number(text: Array, start: int, end: int, guess: int, keys: Array, known: int) -> int:
-    """The number of a key among the `known` ones (row k of `keys`: start and end of its first use); -1: a new one."""
+    """The number of a key among the `known` ones, or -1. Row k of `keys` is the span of key k's first use."""
     length = end - start
     if guess < known and keys[guess, 1] - keys[guess, 0] == length and same_bytes(text, keys[guess, 0], start, length):
         return guess
@@ -127,7 +128,7 @@ def key_number(text: Array, start: int, end: int, guess: int, keys: Array, known
 
 @kernel
 def line_end(text: Array, i: int) -> int:
-    """The place of the next line feed, or the end."""
+    """The offset of the next line feed, or the end of the text."""
     while i < len(text) and text[i] != 10:
         i += 1
     return i
@@ -137,7 +138,7 @@ def line_end(text: Array, i: int) -> int:
 def scan_map(
     text: Array, i: int, limit: int, json: int, stack: Array, keys: Array, pairs_out: Array, state: Array
 ) -> int:
-    """The keys and values of the map at `i`; the place behind it, or where reading it failed. See `scan`."""
+    """Records the keys and values of the map at `i`. Returns the offset after it or of an error. See `scan`."""
     known, first, pairs, seen, status = int(state[1]), int(state[3]), int(state[3]), 0, GOOD
     i += 1
     while True:
@@ -187,18 +188,20 @@ def scan_map(
 def scan(
     text: Array, json: int, one_line: int, stack: Array, keys: Array, ops_out: Array, pairs_out: Array, state: Array
 ) -> None:
-    """Finds the maps at the top of the text (brackets around them do not matter) and their keys and values.
+    """Finds the top-level maps with their keys and values, ignoring brackets around them.
 
-    Stops when the outputs are full; called again, it goes on.
+    It stops when the outputs are full, and resumes when called again.
 
     Parameters
     ----------
-    text: uint8. `one_line`: a map ends on the line on which it begins, or is UNCLOSED.
-    stack: int64, shape (MAX_DEPTH,), scratch. keys: int64, shape (MAX_KEYS, 2).
-    ops_out: int64, shape (m, 4): start, end, first pair, what became of it.
-    pairs_out: int64, shape (k, 3), k >= MAX_PAIRS: number of the key, start and end of the value.
-    state: int64, shape (6,): place in the text, keys known (both kept between calls), operations, pairs, top-level
-        brackets opened less closed (kept), scratch.
+    text: uint8.
+    one_line: whether a map that does not end on its first line is UNCLOSED.
+    stack: int64, shape (MAX_DEPTH,): scratch space.
+    keys: int64, shape (MAX_KEYS, 2).
+    ops_out: int64, shape (m, 4): start, end, first pair and outcome.
+    pairs_out: int64, shape (k, 3) with k >= MAX_PAIRS: the key's number, and the start and end of the value.
+    state: int64, shape (6,): offset, keys known, operations, pairs, open top-level brackets, scratch. The offset, the
+        keys and the brackets carry over between calls.
     """
     i, ops, end = int(state[0]), 0, len(text)
     state[3] = 0
@@ -234,7 +237,7 @@ def scan(
 
 @kernel
 def integer(text: Array, start: int, end: int) -> bool:
-    """Whether the bytes are an integer as JSON writes it, of at most 18 digits."""
+    """Whether the bytes are a JSON integer with at most 18 digits."""
     i = start + 1 if text[start] == 45 else start
     if i >= end or end - i > 18 or (text[i] == 48 and (end - i > 1 or i > start)):
         return False
@@ -247,7 +250,7 @@ def integer(text: Array, start: int, end: int) -> bool:
 
 @kernel
 def plain_string(text: Array, start: int, end: int) -> bool:
-    """Whether a string needs no escape in JSON and has none."""
+    """Whether a string has no escapes and needs none in JSON."""
     i = start
     while i < end and text[i] >= 32 and text[i] != 92:
         i += 1
@@ -256,7 +259,7 @@ def plain_string(text: Array, start: int, end: int) -> bool:
 
 @kernel
 def write(text: Array, start: int, end: int, out: Array, o: int) -> int:
-    """Copies bytes; the place behind them in `out`."""
+    """Copies bytes, and returns the offset after them in `out`."""
     for i in range(start, end):
         out[o] = text[i]
         o += 1
@@ -281,7 +284,7 @@ def word(text: Array, start: int, end: int, json: int) -> int:
 
 @kernel
 def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int) -> int:
-    """An atom or string as JSON; -1 where it is unusual."""
+    """Writes an atom or a string as JSON. Returns the new offset, or -1 if it is unusual."""
     c = text[start]
     if c == 34:
         return write(text, start, end, out, o) if plain_string(text, start, end) else -1
@@ -303,7 +306,7 @@ def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int)
 
 @kernel
 def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int, stack: Array) -> int:
-    """One value as canonical JSON into `out` from `o` on; the place behind it, -1 where it is unusual."""
+    """Writes one value as canonical JSON at offset `o`. Returns the new offset, or -1 if it is unusual."""
     i, depth, comma = start, 0, False
     while i < end:
         i = skip_blank(text, i, end, json)
@@ -344,14 +347,14 @@ def canonical(
     ends_out: Array,
     stack: Array,
 ) -> int:
-    """Values as canonical JSON; the number of those that are text, or -1 where `bytes_out` is too small.
+    """Converts values to canonical JSON. Returns how many are TEXT, or -1 if `bytes_out` is too small.
 
     Parameters
     ----------
-    spans: int64, shape (n, 2): start and end of each value; each is one whole form. A negative start: absent (NULL).
+    spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative start means NULL.
     kind_out: int8, shape (n,): NULL, INTEGER, TEXT or OTHER.
-    number_out: int64, shape (n,): the INTEGERs.
-    bytes_out: uint8, three bytes per byte of the values and 4 more are always enough.
+    number_out: int64, shape (n,): the value of each INTEGER.
+    bytes_out: uint8. Three bytes per input byte, plus 4, are always enough.
     ends_out: int64, shape (n,): where the k-th TEXT ends in `bytes_out`.
     """
     o, texts = 0, 0
@@ -381,7 +384,10 @@ def canonical(
 
 @kernel
 def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, most: int, stack: Array) -> int:
-    """The spans of a vector's elements into rows `at`... of `out`; how many, -1 where no vector or more than `most`."""
+    """Writes the spans of a vector's elements to `out` from row `at`.
+
+    Returns their number, or -1 if the value is not a vector or has more than `most` elements.
+    """
     if text[start] != 91 and (json or text[start] != 40):
         return -1
     i, count = start + 1, 0
@@ -401,9 +407,9 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
 
 @kernel
 def members(text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array) -> None:
-    """The elements of each value that is a vector of at most three; count -1 for others and for absent ones.
+    """Splits each value that is a vector of at most three elements. Other and missing values get the count -1.
 
-    spans: int64, shape (n, 2); count_out: shape (n,); parts_out: shape (n, 3, 2), the elements' spans, -1 where absent.
+    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (n, 3, 2): the elements' spans, or -1.
     """
     for row in range(len(spans)):
         start, end = spans[row, 0], spans[row, 1]
@@ -414,9 +420,9 @@ def members(text: Array, json: int, spans: Array, count_out: Array, parts_out: A
 
 @kernel
 def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Array) -> None:
-    """The place behind the first form of each span; the span's own end where no whole form stands there.
+    """Finds the end of the first form in each span, or the span's own end if the form is incomplete.
 
-    spans: int64, shape (n, 2), absent ones -1; end_out: shape (n,).
+    spans: int64, shape (n, 2), with -1 for missing values. end_out: shape (n,).
     """
     for row in range(len(spans)):
         start, end = spans[row, 0], spans[row, 1]
@@ -426,12 +432,13 @@ def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Arr
 
 @kernel
 def micro_operations(text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array) -> int:
-    """Values that are lists of ``[f key value]`` or ``[f key]``, taken apart; how many micro-operations, ~n: too many.
+    """Splits lists of ``[f key value]`` or ``[f key]``. Returns their total, or its complement if the output is full.
 
     Parameters
     ----------
-    spans: int64, shape (n, 2); count_out: int64, shape (n,): micro-operations of each, -1 where it is no such list.
-    parts_out: int64, shape (m, 3, 2): spans of f, key and value; a value that is absent has -1.
+    spans: int64, shape (n, 2).
+    count_out: int64, shape (n,): the number of micro-operations in each value; -1 if it is not such a list.
+    parts_out: int64, shape (m, 3, 2): the spans of f, key and value; -1 for a missing value.
     """
     total = 0
     for row in range(len(spans)):
@@ -447,9 +454,9 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
             if total + count == len(parts_out):
                 return ~total
             stop = skip_form(text, i, end - 1, json, stack)
-            found = elements(text, i, stop, json, parts_out[total + count], 0, 3, stack) if stop > 0 else -1
-            named = found >= 2 and text[parts_out[total + count, 0, 0]] == (34 if json else 58)
-            if found == 2:
+            parts = elements(text, i, stop, json, parts_out[total + count], 0, 3, stack) if stop > 0 else -1
+            named = parts >= 2 and text[parts_out[total + count, 0, 0]] == (34 if json else 58)
+            if parts == 2:
                 parts_out[total + count, 2, 0] = parts_out[total + count, 2, 1] = -1
             i, count = stop, (count + 1 if named else -1)
         if count >= 0:

@@ -1,7 +1,7 @@
-"""The records of a segment of etcd's write-ahead log.
+"""Decodes the records in a segment of etcd's write-ahead log.
 
-A frame is eight bytes of length (little endian; the top byte counts padding) and a protobuf message: 1 type,
-2 checksum, 3 payload. The checksum is the CRC-32C of all payloads so far, those of earlier segments included.
+A frame has an eight-byte length (little endian, with the padding in the top byte) and a protobuf message whose fields
+are 1 type, 2 checksum and 3 payload. The checksum is the CRC-32C of all payloads so far, including earlier segments.
 """
 
 from __future__ import annotations
@@ -15,17 +15,18 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 METADATA, ENTRY, STATE, CHECKSUM, SNAPSHOT = 1, 2, 3, 4, 5
-"""Types of records."""
+"""The record types."""
 TYPE, TERM, INDEX, VALUE = 0, 1, 2, 3
-"""Columns of a decoded record. A state has its commit index as INDEX and its vote as VALUE; an entry has the digest of
-its command as VALUE; metadata have the cluster's id as INDEX and the member's as VALUE."""
+"""The columns of a decoded record. For a state, INDEX is the commit index and VALUE the vote. For an entry, VALUE is
+the digest of its command. For metadata, INDEX is the cluster's id and VALUE the member's.
+"""
 SMALLEST_FRAME = 12
 SIGN = -(2**63)
 
 
 @kernel
 def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
-    """The 64 bits of a number, as a signed one, and the offset after it; beyond `end` if it is malformed."""
+    """Reads a varint as a signed 64-bit number. Also returns the offset after it, past `end` if it is malformed."""
     value = 0
     for i in range(min(10, end - at)):
         byte = data[at + i]
@@ -37,7 +38,7 @@ def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
 
 @kernel
 def message(data: bytes, at: int, end: int) -> tuple[bool, int, int, int, int, int]:
-    """Whether a protobuf message is well-formed, its numbers 1 to 3, and where its field of bytes starts and stops."""
+    """Parses a protobuf message into its validity, its numeric fields 1 to 3, and the span of its bytes field."""
     first, second, third, start, stop = 0, 0, 0, 0, 0
     while at < end:
         tag = data[at]
@@ -67,7 +68,7 @@ def crc(data: bytes, start: int, stop: int, before: int, table: Array) -> int:
 
 @kernel
 def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
-    """Decodes up to the first frame that is empty or damaged: how many records, that frame's offset, the checksum.
+    """Decodes records up to the first empty or damaged frame. Returns their count, that offset and the checksum.
 
     table: int64, shape (256,). out: int64, shape (len(data) // SMALLEST_FRAME, 4).
     """
@@ -101,7 +102,7 @@ def decode(data: bytes, table: Array, out: Array) -> tuple[int, int, int]:
 
 @kernel
 def repeated(records: Array, out: Array) -> None:
-    """Marks entries that the log already has. To replace an entry, etcd may write those before it a second time."""
+    """Marks the entries that the log already has. When etcd replaces an entry, it may write earlier ones again."""
     log, size = np.empty(len(records), np.int64), 0
     for i in range(len(records)):
         if records[i, TYPE] != ENTRY:

@@ -1,4 +1,4 @@
-"""Where the fields of many JSON objects or protobuf messages lie, so that each field can be read as a column."""
+"""Locates the fields of many JSON objects or protobuf messages, so that each field can be read as a column."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 OWNER, KEY, START, STOP = range(4)
-"""Rows of a table of fields: its object or message; its number, or the hash of its name; where its value lies."""
+"""The rows of a field table: the enclosing object, the field's number or name hash, and the span of its value."""
 VALUE, NAME, COLON, COMMA = range(4)
-"""What JSON's grammar wants next."""
+"""What JSON's grammar expects next."""
 SIGN = -(2**63)
 
 
 @kernel
 def name_hash(text: bytes, start: int, stop: int) -> int:
-    """The same number for ``spanId`` and ``span_id``."""
+    """Hashes a name so that ``spanId`` and ``span_id`` are equal."""
     value = 0
     for i in range(start, stop):
         if text[i] != 95:
@@ -43,9 +43,10 @@ def token_end(text: bytes, at: int) -> int:
 
 @kernel
 def json_fields(text: bytes, out: Array, stack: Array) -> int:
-    """Notes every value of a JSON array, at any depth; returns their number, or -1 if the structure is broken.
+    """Records every value in a JSON array, at any depth. Returns their number, or -1 if the structure is broken.
 
-    An element of an array has the array's owner and key, like a repeated field of protobuf. The outermost owner is -1.
+    An array element gets the array's owner and key, like a repeated field in protobuf. The outermost owner is -1.
+
     out: int64, shape (4, len(text)). stack: int64, shape (len(text),).
     """
     count, depth, at, owner, key, wanted, in_object = 0, 0, 0, -1, 0, VALUE, False
@@ -83,7 +84,7 @@ def json_fields(text: bytes, out: Array, stack: Array) -> int:
 
 @kernel
 def varint(data: bytes, at: int) -> tuple[int, int]:
-    """The 64 bits of a valid number, as a signed one, and the offset after it."""
+    """Reads a valid varint as a signed 64-bit number. Also returns the offset after it."""
     value = 0
     for i in range(9):
         value |= (data[at + i] & 127) << (7 * i)
@@ -94,16 +95,16 @@ def varint(data: bytes, at: int) -> tuple[int, int]:
 
 @kernel
 def protobuf_fields(data: bytes, starts: Array, stops: Array, out: Array) -> int:
-    """Notes the fields of valid messages without groups; returns their number. A number stands in START itself.
+    """Records the fields of valid messages without groups, and returns their number. A number is stored in START.
 
-    starts, stops: int64, shape (n,): where the messages lie. out: int64, shape (4, len(data) // 2).
+    starts, stops: int64, shape (n,): the spans of the messages. out: int64, shape (4, len(data) // 2).
     """
     count = 0
     for owner in range(len(starts)):
         at = int(starts[owner])
         while at < stops[owner]:
             tag, at = varint(data, at)
-            if tag & 1:  # four or eight bytes, little endian; the last has the sign
+            if tag & 1:  # This is a little-endian number of four or eight bytes, with the sign in the last.
                 size = 4 if tag & 4 else 8
                 value = (data[at + size - 1] ^ 128) - 128
                 for i in range(size - 2, -1, -1):

@@ -1,8 +1,8 @@
-"""Loops of the largest flow (Dinic, "Algorithm for Solution of a Problem of Maximum Flow in Networks with Power
-Estimation", Soviet Math. Doklady 11, 1970), from many sources to many sinks at once, in pieces.
+"""Maximum flow from many sources to many sinks, in resumable pieces.
 
-A network: the arcs of node v are ``starts[v]`` to before ``starts[v + 1]``; `heads` has where each leads to, `twin` the
-arc back, `room` how much more it can take; `supply` and `demand` what each node can still send and take.
+See Dinic, "Algorithm for Solution of a Problem of Maximum Flow in Networks with Power Estimation", Soviet Math. Doklady
+11, 1970. The arcs of node v are ``starts[v]:starts[v + 1]``. For each arc, `heads` is its target, `twin` its reverse
+and `room` its residual capacity. `supply` and `demand` are what each node can still send and take.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ UNREACHED = -1
 
 @kernel
 def distances(starts: Int64, heads: Int64, room: Int64, supply: Int64, demand: Int64, level_out: Int64) -> bool:
-    """How many arcs with room lead to each node from one that can still send; tells whether one that can take is met.
+    """Computes each node's distance from a node with supply. Returns whether a node with demand is reachable.
 
-    level_out: `UNREACHED` where none leads there.
+    level_out: the number of arcs with room on a shortest path, or `UNREACHED`.
     """
     queue = np.empty(len(level_out), np.int64)
     size = 0
@@ -56,11 +56,13 @@ def blocking_flow(
     cursor_out: Int64,
     steps: int,
 ) -> bool:
-    """Sends what can go along arcs that lead one level on; False where the steps were used up: call it again.
+    """Sends a blocking flow along the level graph. Returns False if it ran out of steps and must be called again.
 
-    level_out: from `distances`; `UNREACHED` where nothing can go on from. cursor_out: `starts` when a round begins.
-    steps: more than there are nodes, since a path is left where they end. Flow is booked when an arc is left, so that
-    what goes through a long path costs its length once.
+    Flow is booked when the search backs out of an arc, so a long path costs its length only once.
+
+    level_out: from `distances`. Dead ends become `UNREACHED`.
+    cursor_out: a copy of `starts` at the beginning of a round.
+    steps: must exceed the number of nodes, because the current path is abandoned when they run out.
     """
     path = np.empty(len(level_out), np.int64)
     sent_before = np.empty(len(level_out), np.int64)

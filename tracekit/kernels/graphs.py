@@ -1,6 +1,7 @@
-"""Directed graphs: topological order, strongly connected components, reachability, shortest paths.
+"""Directed graphs: topological order, strongly connected components, reachability and shortest paths.
 
-A graph is `first` and `head`: the edges that leave node v are ``first[v]:first[v + 1]``, and lead to ``head[...]``.
+A graph is given as `first` and `head`. The edges that leave node v are ``first[v]:first[v + 1]``, and `head` has their
+targets.
 """
 
 from __future__ import annotations
@@ -13,12 +14,12 @@ from tracekit.kernels.engine import kernel
 Array = NDArray[np.int64]
 
 BITS = 62
-"""Sources that one sweep follows at once."""
+"""The number of sources that one sweep follows at once."""
 
 
 @kernel
 def by_tail(tail: Array, first: Array, edges_out: Array) -> None:
-    """The numbers of the edges, sorted by the node that they leave. O(n + e)."""
+    """Sorts edge numbers by the node that they leave. O(n + e)."""
     free = first.copy()
     for edge in range(len(tail)):
         edges_out[free[tail[edge]]] = edge
@@ -27,11 +28,11 @@ def by_tail(tail: Array, first: Array, edges_out: Array) -> None:
 
 @kernel
 def topological_order(first: Array, head: Array, hint: Array, order_out: Array) -> int:
-    """The nodes in the order of the hint, but that each waits for its predecessors (Kahn 1962). O(n + e).
+    """Lists the nodes in the order of the hint, delaying each until its predecessors are placed (Kahn 1962).
 
-    Returns how many were placed: fewer than all if there is a cycle.
+    Returns the number placed, which is less than all if there is a cycle. O(n + e).
     """
-    waits = np.ones(len(hint), np.int64)  # for its turn in the hint, too
+    waits = np.ones(len(hint), np.int64)  # Each node also waits for its turn in the hint.
     for node in head:
         waits[node] += 1
     placed = done = 0
@@ -86,10 +87,12 @@ def components(first: Array, head: Array, component_out: Array) -> None:
 def reachability(
     first: Array, head: Array, order: Array, source: Array, target: Array, limit: int, reached_out: NDArray[np.bool_]
 ) -> int:
-    """Whether a path leads from each source to its target. Returns the steps taken; stops after about `limit`.
+    """Whether a path leads from each source to its target. Returns the steps taken, and stops after about `limit`.
 
-    order: a topological one; source, target: places in it, sorted by source. A sweep carries one bit for each of some
-    neighbouring sources, and only as far as their last target. So near pairs cost little, and all pairs O(n e / BITS).
+    A sweep carries one bit for each of several neighbouring sources, and only as far as their last target. So close
+    pairs are cheap, and all pairs take O(n e / BITS).
+
+    order: a topological order. source, target: positions in it, sorted by source.
     """
     bits, bit = np.zeros(len(order), np.int64), np.zeros(len(source), np.int64)
     begin = steps = 0
@@ -120,14 +123,14 @@ def reachability(
 def shortest_paths(
     first: Array, head: Array, counts: NDArray[np.bool_], pairs: Array, limit: int, edges_out: Array, ends_out: Array
 ) -> tuple[int, int]:
-    """For each pair (source, target) a path with the fewest edges that count; no edges where there is none.
+    """For each (source, target) pair, a path with the fewest edges that count; empty if there is none.
 
-    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target back. Returns how many pairs were done, and
-    the steps taken: it stops after about `limit`, or where `edges_out` may not hold another path. O(n + e) a pair.
+    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backwards. Returns the number of pairs done
+    and the steps taken. It stops after about `limit` steps, or if another path might not fit. O(n + e) per pair.
     """
     n, size = len(first) - 1, len(head) + 2
     seen, by, parent = np.full(n, -1, np.int64), np.empty(n, np.int64), np.empty(n, np.int64)
-    queue = np.empty((2 * size, 3), np.int64)  # both ends grow: edges that do not count go to the front
+    queue = np.empty((2 * size, 3), np.int64)  # This is a deque. Edges that do not count go to the front.
     steps = used = 0
     for pair in range(len(pairs)):
         if steps > limit or used + n > len(edges_out):

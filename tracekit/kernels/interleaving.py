@@ -1,20 +1,17 @@
-"""One order of all operations of several sessions in which every read returns the last write: a depth-first search.
+"""A depth-first search for an interleaving of sessions in which every read returns the latest write.
 
-Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.causal`. steps: shape (n, 4): kind, key, value, source.
-The state is how far each chain came (`cursor`) and the last write of every key (`current`, -1 for the initial value).
+Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.causal`. `steps` has shape (n, 4): kind, key, value and
+source. The state is each chain's position (`cursor`) and each key's last write (`current`, -1 for the initial value).
+These rules keep the search small:
 
-What keeps the search small:
+* A read that fits is taken at once, since it changes nothing.
+* A write never overwrites a value that a read with a known source has yet to see.
+* A write is *safe* if it overwrites no such value, all its reads can follow at once, and its key has no ambiguous
+  read. Any valid continuation can be reordered to start with it and its reads, so nothing else needs to be tried.
+* A dead-end state is remembered exactly, as the cursors and the values of keys with ambiguous reads. For any other
+  key, either no read needs its last write any more, or the cursors determine it.
 
-* A read that fits happens at once: it changes nothing.
-* A write never hides what a read with a determined source has still to see.
-* A write is safe if it hides nothing, all reads of it can follow at once, and no undetermined read of its key is there:
-  in every order that goes on from here it may be moved to the front, together with these reads. So where a safe write
-  is possible nothing else need be tried.
-* A state from which no order exists is remembered exactly: the cursors, and the values of keys with undetermined
-  reads. The last write of any other key is of no account: either nobody has to see it any more, or the cursors tell.
-
-A branch is left where it stood: `branches` holds how long the order was there and which choice came last, and choices
-are found again by their rank.
+`branches` holds the length of the order at each branch and the rank of the last choice tried there.
 """
 
 from __future__ import annotations
@@ -28,28 +25,29 @@ Array = NDArray[np.int32]
 Wide = NDArray[np.int64]
 
 WRITE, OPEN, READ, EITHER, BLANK, FREE = range(6)
-"""Kinds of steps: a write; one that may never have happened; a read of one write; of any write of its value; the same
-or the initial value; a read that demands nothing."""
+"""The kinds of steps: a write; a write that may never have happened; a read of one known write; a read of any write
+of its value; the same or of the initial value; and a read that constrains nothing.
+"""
 
 KIND, KEY, VALUE, SOURCE = range(4)
 
-# progress: where the search stands, so that it can be left after any step and resumed.
+# The entries of `progress`, which lets the search stop after any step and resume.
 COUNT, DEPTH, STEPS, STATES, LONGEST, PHASE = range(6)
 PROGRESS = 6
 
 ADVANCE, CHOOSE = 0, 1
-"""Phases: take what can be taken without a choice; go back to the last branch and choose there."""
+"""The phases: take every step that needs no choice; go back to the last branch and make the next choice there."""
 
 LEFT, FOUND, EXCLUDED, FULL = range(4)
-"""How a run ended: after enough steps; with a whole order; every order was tried; no room for another state."""
+"""How a run ended: out of steps; with a complete order; with every order ruled out; out of space for states."""
 
 TRIED = 16
-"""Writes, by rank, of which it is looked whether they are safe."""
+"""How many writes, in order of rank, are tested for being safe."""
 
 
 @kernel
 def fits(u: int, steps: Array, current: Array) -> bool:
-    """Whether a read may happen now."""
+    """Whether a read can happen now."""
     kind, now = steps[u, KIND], current[steps[u, KEY]]
     if kind == READ:
         return bool(now == steps[u, SOURCE])
@@ -61,8 +59,8 @@ def fits(u: int, steps: Array, current: Array) -> bool:
 
 
 @kernel
-def blocked(u: int, nodes: Array, heads: Array, edges: Array, cursor: Array) -> bool:
-    """Whether something that must come before a node has not happened."""
+def is_blocked(u: int, nodes: Array, heads: Array, edges: Array, cursor: Array) -> bool:
+    """Whether some predecessor of a node has not happened yet."""
     e = heads[u]
     while e >= 0:
         if edges[e, 0] >= cursor[nodes[edges[e, 0], 0]]:
@@ -72,9 +70,8 @@ def blocked(u: int, nodes: Array, heads: Array, edges: Array, cursor: Array) -> 
 
 
 @kernel
-def awaited(u: int, steps: Array) -> int:
-    """The place among `pending` that counts the reads of what a node reads: its source, or behind all the initial
-    value of its key; -1 where nothing is counted."""
+def pending_index(u: int, steps: Array) -> int:
+    """The index in `pending` that counts a read, or -1. Initial values are counted after all the writes."""
     if steps[u, KIND] != READ:
         return -1
     return int(steps[u, SOURCE]) if steps[u, SOURCE] >= 0 else len(steps) + int(steps[u, KEY])
@@ -85,16 +82,16 @@ def take_reads(
     starts: Array, nodes: Array, steps: Array, heads: Array, edges: Array, cursor: Array, current: Array,
     pending: Array, order: Array, count: int,
 ) -> int:  # fmt: skip
-    """Takes every read that fits, until none does; returns the new length of the order."""
+    """Takes reads that fit until none is left. Returns the new length of the order."""
     k = len(cursor)
     quiet, c = 0, 0
     while quiet < k:
         before = count
         while cursor[c] < starts[c + 1]:
             u = cursor[c]
-            if steps[u, KIND] <= OPEN or not fits(u, steps, current) or blocked(u, nodes, heads, edges, cursor):
+            if steps[u, KIND] <= OPEN or not fits(u, steps, current) or is_blocked(u, nodes, heads, edges, cursor):
                 break
-            place = awaited(u, steps)
+            place = pending_index(u, steps)
             if place >= 0:
                 pending[place] -= 1
             cursor[c] += 1
@@ -110,7 +107,7 @@ def next_write(
     starts: Array, nodes: Array, steps: Array, heads: Array, edges: Array, cursor: Array, current: Array,
     pending: Array, rank: Array, above: int,
 ) -> int:  # fmt: skip
-    """The write of least rank, of those above one, that may be next and hides nothing that is awaited; -1 if none."""
+    """The enabled write with the least rank over `above` that overwrites nothing still awaited, or -1."""
     best = -1
     n = len(steps)
     for c in range(len(cursor)):
@@ -120,7 +117,7 @@ def next_write(
         if best >= 0 and rank[u] > rank[best]:
             continue
         now = current[steps[u, KEY]]
-        if pending[now if now >= 0 else n + steps[u, KEY]] > 0 or blocked(u, nodes, heads, edges, cursor):
+        if pending[now if now >= 0 else n + steps[u, KEY]] > 0 or is_blocked(u, nodes, heads, edges, cursor):
             continue
         best = u
     return best
@@ -130,7 +127,7 @@ def next_write(
 def put(
     u: int, nodes: Array, steps: Array, cursor: Array, current: Array, hidden: Array, order: Array, count: int
 ) -> None:
-    """A write happens: place `count` of the order. hidden: by place, what it replaced."""
+    """Appends a write to the order at position `count`. hidden: for each position, the write that it replaced."""
     key = steps[u, KEY]
     hidden[count] = current[key]
     current[key] = u
@@ -143,7 +140,7 @@ def undo(
     until: int, nodes: Array, steps: Array, cursor: Array, current: Array, pending: Array, hidden: Array, order: Array,
     count: int,
 ) -> None:  # fmt: skip
-    """Takes back all of the order behind its first `until` operations."""
+    """Undoes all operations of the order after the first `until`."""
     while count > until:
         count -= 1
         u = order[count]
@@ -151,35 +148,35 @@ def undo(
         if steps[u, KIND] <= OPEN:
             current[steps[u, KEY]] = hidden[count]
         else:
-            place = awaited(u, steps)
+            place = pending_index(u, steps)
             if place >= 0:
                 pending[place] += 1
 
 
 @kernel
-def hashed(state: Array) -> int:
-    """A number of 40 bits for a state."""
+def hash_state(state: Array) -> int:
+    """A 40-bit hash of a state."""
     code = 0
     for i in range(len(state)):
-        code = ((code ^ (int(state[i]) + 2)) * 1000003) & 0xFFFFFFFFFF  # small enough never to overflow
+        code = ((code ^ (int(state[i]) + 2)) * 1000003) & 0xFFFFFFFFFF  # The mask keeps the product from overflowing.
     return code ^ (code >> 17)
 
 
 @kernel
 def describe(cursor: Array, current: Array, steps: Array, open_keys: Array, state_out: Array) -> int:
-    """Writes the state as it is remembered; returns its hash."""
+    """Writes the state in the form that is remembered, and returns its hash."""
     k = len(cursor)
     for i in range(k):
         state_out[i] = cursor[i]
     for i in range(len(open_keys)):
         now = current[open_keys[i]]
         state_out[k + i] = steps[now, VALUE] if now >= 0 else -1
-    return int(hashed(state_out))
+    return int(hash_state(state_out))
 
 
 @kernel
 def find(state: Array, code: int, states: Array, table: Array) -> int:
-    """The slot of a state in the table: the one that holds it, else the vacant one where it belongs."""
+    """The table slot that holds a state, or else the empty slot where it belongs."""
     mask = len(table) - 1
     slot = code & mask
     while table[slot] >= 0:
@@ -196,10 +193,10 @@ def find(state: Array, code: int, states: Array, table: Array) -> int:
 
 @kernel
 def enter(states: Array, count: int, table_out: Array) -> None:
-    """Enters the first states into an empty table of a power of two slots, more than there are states."""
+    """Inserts the first states into an empty table, whose size is a power of two larger than their number."""
     mask = len(table_out) - 1
     for row in range(count):
-        slot = hashed(states[row]) & mask
+        slot = hash_state(states[row]) & mask
         while table_out[slot] >= 0:
             slot = (slot + 1) & mask
         table_out[slot] = row
@@ -236,12 +233,15 @@ def run(
     progress: Wide,
     limit: int,
 ) -> int:
-    """Goes on with the search for so many steps; returns how it ended.
+    """Continues the search for up to `limit` steps, and returns how it ended.
 
-    rank: shape (n,): of writes, which to try first. open_keys: keys with undetermined reads. pending: shape
-    (n + keys,): how many reads of each write, and of each key's initial value, are left. branches: shape (n + 1, 2).
-    states, table: what is remembered. reached: shape (k,): the cursors where the order was longest. progress: shape
-    (PROGRESS,).
+    rank: shape (n,): the order in which to try writes.
+    open_keys: the keys with ambiguous reads.
+    pending: shape (n + keys,): the remaining reads of each write, and of each key's initial value.
+    branches: shape (n + 1, 2).
+    states, table: the dead-end states and their hash table.
+    reached: shape (k,): the cursors of the longest order so far.
+    progress: shape (PROGRESS,).
     """
     k = len(cursor)
     state = np.empty(k + len(open_keys), np.int32)

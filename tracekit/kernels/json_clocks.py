@@ -1,4 +1,4 @@
-"""Vector clocks written as JSON objects, read in bulk: ``{"n1": 3, "n2": 1}``, also with escaped quotes."""
+"""Parses vector clocks written as JSON objects, such as ``{"n1": 3, "n2": 1}``, in bulk. Quotes may be escaped."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Array = Any
 
 @kernel
 def blank(text: Array, i: int, end: int) -> int:
-    """The place behind blanks."""
+    """The offset after whitespace."""
     while i < end and (text[i] == 32 or 9 <= text[i] <= 13):
         i += 1
     return i
@@ -19,10 +19,10 @@ def blank(text: Array, i: int, end: int) -> int:
 
 @kernel
 def name_number(text: Array, start: int, end: int, table: Array, names_out: Array, known: int) -> int:
-    """The number of a name among the `known` ones, or `known` where it is new (and is noted); -1: no room.
+    """The number of a name. A new name is added as number `known`, or gives -1 if there is no space.
 
-    table: int64, a power of two in length and more than twice as long as `names_out`: numbers + 1 by hash, open
-    addressing, 0: free.
+    table: int64: an open-addressing hash table of numbers + 1, with 0 for a free slot. Its size is a power of two and
+        more than twice that of `names_out`.
     """
     size = len(table)
     place = 5381
@@ -56,15 +56,16 @@ def json_clocks(
     end_out: Array,
     bad_out: Array,
 ) -> int:
-    """The entries of each clock, back to back; how many different names they have, or -1: more than `names_out` holds.
+    """Parses the entries of all clocks into flat arrays. Returns the number of names, or -1 if they do not fit.
 
     Parameters
     ----------
-    text: uint8. spans: int64, shape (n, 2): where each clock stands.
-    table, names_out: see `name_number`; the table comes zeroed.
-    name_out, value_out: int64, with room for as many entries as the text has colons.
-    end_out: int64, shape (n,): the number of entries of this clock and of all before it.
-    bad_out: bool, shape (n,): true for what is not an object of numbers, or is written unusually; it has no entries.
+    text: uint8.
+    spans: int64, shape (n, 2): the start and end of each clock.
+    table, names_out: see `name_number`. The table is zero on entry.
+    name_out, value_out: int64, with space for as many entries as the text has colons.
+    end_out: int64, shape (n,): the number of entries up to and including each clock.
+    bad_out: bool, shape (n,): true if a clock is not an object of numbers or is written unusually. It gets no entries.
     """
     known, count = 0, 0
     for row in range(len(spans)):

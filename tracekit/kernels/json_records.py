@@ -1,4 +1,4 @@
-"""Long arrays of objects in JSON text that is read block by block: where runs of whole objects begin and end."""
+"""Finds runs of whole objects in long JSON arrays, for reading the text block by block."""
 
 from __future__ import annotations
 
@@ -9,15 +9,16 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 DEPTH, OBJECTS, KEY, ARRAY, PLACE, LINE = range(6)
-"""What `state` holds between blocks: open brackets; those that are braces; whether the last string was the key; how
-deep the array of records lies (0: none is open); where to go on in the text; the line there, from 1."""
+"""The entries of `state` between blocks: open brackets; how many of them are braces; whether the last string was the
+key; the depth of the array of records (0 if none is open); the offset at which to resume; and its line, from 1.
+"""
 DOCUMENT, TORN = 0, -1
-"""Instead of a number of records: a document ends here; a line ends in the middle of one."""
+"""Markers in place of a record count: a document ends here; a line ends in the middle of a document."""
 
 
 @kernel
 def string_end(text: Array, i: int, by_line: int) -> int:
-    """The place of the quote that ends a string, of the line's end where that comes first, or of the text's."""
+    """The offset of a string's closing quote, or of the end of the line or the text if that comes first."""
     escaped = -1
     for at in range(i, len(text)):
         if (text[at] == 34 or (text[at] == 10 and by_line)) and at != escaped:
@@ -40,7 +41,7 @@ def is_key(text: Array, start: int, end: int, key: Array) -> int:
 
 @kernel
 def add_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> int:
-    """One more entry, where there is anything to note."""
+    """Appends a run, and returns the new number of runs."""
     runs_out[runs, 0], runs_out[runs, 1], runs_out[runs, 2] = start, end, records
     return runs + 1
 
@@ -49,24 +50,25 @@ def add_run(runs_out: Array, runs: int, start: int, end: int, records: int) -> i
 def record_runs(
     text: Array, key: Array, by_line: int, longest: int, state: Array, runs_out: Array, line_out: Array
 ) -> int:
-    """Runs of records in the text, from `state` on; how many entries of `runs_out` were written.
+    """Finds the runs of records in the text, resuming from `state`. Returns the number of entries in `runs_out`.
 
-    Records are the objects in arrays of the name `key`; of no name, those that lie in arrays only. A run is a stretch
-    of neighbours. A record or a string that the text does not hold whole is left for the next call, whose text must
-    begin at PLACE.
+    Records are the objects in arrays named `key` or, without a key, the objects enclosed only by arrays. A run is a
+    stretch of adjacent records. An incomplete record or string is left for the next call, whose text must start at
+    PLACE.
 
     Parameters
     ----------
-    text, key: uint8. by_line: 1 where every line is a document of its own, so that none goes on behind it.
-    longest: bytes from which on a run is closed.
-    state: int64, shape (6,), see above.
-    runs_out: int64, shape (m, 3): start, end and number of records; with room for all.
-    line_out: int64: the line of each record, with room for all.
+    text, key: uint8.
+    by_line: 1 if every line is a separate document.
+    longest: the size in bytes at which a run is closed.
+    state: int64, shape (6,); see above.
+    runs_out: int64, shape (m, 3): start, end and number of records. It must have space for all runs.
+    line_out: int64: the line of each record. It must have space for all records.
     """
     depth, objects, was_key, array = int(state[DEPTH]), int(state[OBJECTS]), int(state[KEY]), int(state[ARRAY])
     i, line, end = int(state[PLACE]), int(state[LINE]), len(text)
-    start, first_line, around = -1, 0, 0  # of the record that is open: its place, its line, the depth outside of it
-    run, last, held = -1, -1, 0  # of the run: its place, its end so far, its records
+    start, first_line, around = -1, 0, 0  # The open record's offset, line and enclosing depth.
+    run, last, held = -1, -1, 0  # The current run's start, end and number of records.
     runs, records = 0, 0
     while i < end:
         c = int(text[i])

@@ -1,4 +1,4 @@
-"""Intervals: those that overlap on as few lanes as they need, those that nest inside each other."""
+"""Lays out intervals: overlapping ones on as few lanes as possible, and nested ones inside each other."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ Array = Any
 
 @kernel
 def lanes(ends: Array, owner: Array, lane_out: Array, free: Array, below: Array) -> int:
-    """Gives every interval a lane of its owner that is free; how many lanes there are.
+    """Assigns every interval to a free lane of its owner. Returns the number of lanes.
 
     Parameters
     ----------
-    ends: int64, shape (2 m,): 2 k where interval k begins and 2 k + 1 where it ends, in the order of time.
-    owner: int64, shape (m,). lane_out: int64, shape (m,).
-    free: int64, the last lane of each owner that became free. below: int64, shape (m,), the one before. -1 at first.
+    ends: int64, shape (2 m,), in time order: 2 k for the start of interval k, and 2 k + 1 for its end.
+    owner, lane_out: int64, shape (m,).
+    free, below: int64, -1 on entry: the top of each owner's stack of free lanes, and the lane below each lane.
     """
     count = 0
     for i in range(len(ends)):
@@ -39,12 +39,14 @@ def lanes(ends: Array, owner: Array, lane_out: Array, free: Array, below: Array)
 
 @kernel
 def brackets(owner: Array, opens: Array, close_out: Array, stack: Array) -> None:
-    """Pairs each opening bracket with the one of its owner that closes it.
+    """Pairs each opening bracket with the closing bracket of the same owner.
 
     Parameters
     ----------
-    owner: int64, shape (m,), sorted; each owner's brackets in their order. opens: bool, shape (m,).
-    close_out: int64, shape (m,); left as it is for brackets that close, or are never closed. stack: int64, shape (m,).
+    owner: int64, shape (m,), sorted, with each owner's brackets in order.
+    opens: bool, shape (m,).
+    close_out: int64, shape (m,). It is left unchanged for closing brackets and for those that are never closed.
+    stack: int64, shape (m,).
     """
     depth = 0
     for i in range(len(owner)):
@@ -60,9 +62,9 @@ def brackets(owner: Array, opens: Array, close_out: Array, stack: Array) -> None
 
 @kernel
 def enclosing(owner: Array, end: Array, parent_out: Array) -> None:
-    """Finds for each interval the last one before it, of the same owner, that does not end earlier; else -1. O(m).
+    """For each interval, finds the last earlier one of the same owner that does not end before it, or -1. O(m).
 
-    owner, end, parent_out: int64, shape (m,), sorted by owner, then by start, the longer interval first.
+    owner, end, parent_out: int64, shape (m,), sorted by owner and then by start, with longer intervals first.
     """
     for i in range(len(owner)):
         parent = i - 1 if i and owner[i] == owner[i - 1] else -1

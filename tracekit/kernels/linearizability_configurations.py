@@ -1,4 +1,4 @@
-"""Sets of configurations: rows in two hash tables, without those that another one makes superfluous."""
+"""Sets of configurations, stored as rows with two hash tables. Dominated configurations are dropped."""
 
 from __future__ import annotations
 
@@ -7,22 +7,22 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
-from .linearizability_transitions import mixed
+from .linearizability_transitions import mix
 
 Array = NDArray[np.int64]
 
-# A configuration's columns; masks of free, then of need follow. LINK: the row before with the same value, plus 1.
-# BUCKET and HEAD are two hash tables that lie beside the rows: rows by all they say, and the last row of each value;
-# PLACE and AMONG are where a row stands in them.
+# The columns of a configuration, followed by its `free` masks and then its `need` masks. BUCKET and HEAD are two hash
+# tables stored alongside the rows: one of whole rows, and one of the last row for each value. PLACE and AMONG are the
+# row's slots in them. LINK is the previous row with the same value, plus 1.
 VALUE_OF, NODE, PLACE, BUCKET, AMONG, HEAD, LINK, MASKS = 0, 1, 2, 3, 4, 5, 6, 7
 
-SCANNED = 256
-"""How many earlier configurations with its value are compared with a new one."""
+MAX_SCANNED = 256
+"""How many earlier configurations with the same value a new one is compared with."""
 
 
 @kernel
 def copy_row(source: Array, side: int, row: int, target: Array, new_side: int, new: int) -> None:
-    """Copies what a configuration says, and not where it stands in the hash tables."""
+    """Copies a configuration's contents, but not its hash table slots."""
     target[new_side, new, VALUE_OF] = source[side, row, VALUE_OF]
     target[new_side, new, NODE] = source[side, row, NODE]
     for column in range(MASKS, source.shape[2]):
@@ -31,7 +31,7 @@ def copy_row(source: Array, side: int, row: int, target: Array, new_side: int, n
 
 @kernel
 def dominates(configs: Array, side: int, row: int, other: int, words: int) -> bool:
-    """Whether a configuration that needs no more and has no less free can do all that another one of its value can."""
+    """Whether a configuration needs no more and has no less free than another with the same value."""
     for w in range(MASKS, MASKS + words):
         less_free = configs[side, other, w] & ~configs[side, row, w]
         more_need = configs[side, row, w + words] & ~configs[side, other, w + words]
@@ -42,12 +42,12 @@ def dominates(configs: Array, side: int, row: int, other: int, words: int) -> bo
 
 @kernel
 def insert(configs: Array, side: int, count: int, words: int) -> bool:
-    """Puts the row `count` into its set's hash table; False where the set has it, or has one that can do all it can."""
+    """Adds the row `count` to its set's hash tables. Returns False if the set has an equal or dominating row."""
     size = configs.shape[1]
     last = MASKS + 2 * words
     h = configs[side, count, VALUE_OF]
     for column in range(MASKS, last):
-        h = mixed(h, configs[side, count, column])
+        h = mix(h, configs[side, count, column])
     place = h & (size - 1)
     while configs[side, place, BUCKET] > 0:
         other = configs[side, place, BUCKET] - 1
@@ -61,12 +61,12 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
                 return False
         place = (place + 1) & (size - 1)
     value = configs[side, count, VALUE_OF]
-    among = mixed(value, 0) & (size - 1)
+    among = mix(value, 0) & (size - 1)
     while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
         among = (among + 1) & (size - 1)
     link = configs[side, among, HEAD]
     other, scanned = link - 1, 0
-    while other >= 0 and scanned < SCANNED:
+    while other >= 0 and scanned < MAX_SCANNED:
         if dominates(configs, side, other, count, words):
             return False
         other = configs[side, other, LINK] - 1
@@ -81,7 +81,7 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
 
 @kernel
 def forget(configs: Array, side: int, count: int) -> None:
-    """Empties the hash table of a set."""
+    """Empties the hash tables of a set."""
     for row in range(count):
         configs[side, configs[side, row, PLACE], BUCKET] = 0
         configs[side, configs[side, row, AMONG], HEAD] = 0
@@ -89,7 +89,7 @@ def forget(configs: Array, side: int, count: int) -> None:
 
 @kernel
 def rehash(configs: Array, side: int, count: int, words: int) -> int:
-    """Puts the first rows of a set into its table anew, equal ones once; returns how many remain."""
+    """Rebuilds a set's hash tables from its first rows, dropping duplicates. Returns how many remain."""
     kept = 0
     for row in range(count):
         if configs[side, row, VALUE_OF] < 0:
@@ -103,10 +103,10 @@ def rehash(configs: Array, side: int, count: int, words: int) -> int:
 
 @kernel
 def prune(configs: Array, side: int, count: int, words: int) -> int:
-    """Drops the rows that a later one dominates; `insert` has seen to the earlier ones. Returns how many remain."""
+    """Drops the rows that a later one dominates, since `insert` checks only earlier ones. Returns how many remain."""
     for row in range(count):
         other, scanned = configs[side, configs[side, row, AMONG], HEAD] - 1, 0
-        while other > row and scanned < SCANNED:
+        while other > row and scanned < MAX_SCANNED:
             if dominates(configs, side, other, row, words):
                 configs[side, row, VALUE_OF] = -1 - configs[side, row, VALUE_OF]
                 break
@@ -118,7 +118,7 @@ def prune(configs: Array, side: int, count: int, words: int) -> int:
 
 @kernel
 def used(configs: Array, side: int, row: int, words: int) -> int:
-    """How much has happened in a configuration, or is still needed: less leaves more that can follow."""
+    """Scores how much a configuration has used up or still needs. A lower score leaves more options."""
     bits = 0
     for w in range(MASKS, MASKS + words):
         rest = configs[side, row, w + words]
@@ -134,14 +134,14 @@ def used(configs: Array, side: int, row: int, words: int) -> int:
 
 @kernel
 def choose(configs: Array, side: int, count: int, most: int, words: int) -> int:
-    """Keeps those configurations of a set in which the least has happened; returns how many."""
+    """Keeps the `most` configurations with the lowest score, and returns how many remain."""
     widest = 64 * words
-    found = np.zeros(2 * widest + 1, np.int64)
+    histogram = np.zeros(2 * widest + 1, np.int64)
     for row in range(count):
-        found[widest + used(configs, side, row, words)] += 1
+        histogram[widest + used(configs, side, row, words)] += 1
     limit, room = 0, most
-    while room >= found[limit]:
-        room -= found[limit]
+    while room >= histogram[limit]:
+        room -= histogram[limit]
         limit += 1
     forget(configs, side, count)
     for row in range(count):

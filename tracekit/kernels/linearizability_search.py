@@ -1,31 +1,31 @@
-"""Just-in-time linearization (Lowe 2017, after Wing & Gong 1993) as a breadth-first sweep over the events of a history.
+"""Just-in-time linearization (Lowe 2017, after Wing & Gong 1993), as a breadth-first sweep over a history's events.
 
-A configuration is what may be true just after an event: the value of the cell, and what became of the operations that
-are still open. Each open operation has a slot, a bit in two masks:
+A configuration describes what may be true just after an event: the object's value, and the status of the operations
+that are still open. Each open operation has a slot, which is one bit in each of two masks:
 
-    need  it must still take effect, or be answered, before its completion
+    need  it must still take effect, or be satisfied, before it completes
     free  it may still take effect
 
-An operation takes effect only when a completion forces it: at the completion of operation i, configurations are
-extended by sequences of open operations that end with i (for an observer: that end where it is answered). What keeps
-the sets small:
+An operation takes effect only when a completion forces it. At the completion of operation i, configurations are
+extended by sequences of open operations that end with i or, for an observer, with a value that satisfies it. These
+rules keep the sets small:
 
-* Observers (reads) change nothing, so they are answered as soon as the value fits.
-* A plain write hides: any open plain writes may have happened immediately before it, one after the other, each with
-  observers that its value answers right behind it. Which of them did is left open: the masks only note that an
-  operation was open at such a moment (need is cleared for a plain write; free is set for an observer, where it means
-  nothing else). It is settled when one of them completes unused. A write that completes hidden answers every observer
-  that was open at that moment, at no cost. An observer that completes unanswered may take a hidden write, which is
-  then not free any more. That the last such moment serves all of them: each was open at it, or it would be unmarked.
-* A plain write in the middle of a sequence is therefore worth its place only if it lets an operation happen that looks
-  at the value; else the next one is a plain write as well, and hides it.
-* Of open operations that do the same, the one that completes first goes first (exchange argument).
-* Observers whose answer only the table of transitions can judge are answered in the same way; the table has to have
-  them before a configuration is written, so nothing is half done when Python has to be asked.
-* A configuration with the same value, that needs no more and has no less free than another, can do all that the other
-  can. The other is dropped. Only a window of the set is scanned for such a one: dropping is an optimisation.
+* Observers (reads) change nothing, so they are satisfied as soon as the value fits.
+* A plain write *hides* others. Any open plain writes may have happened immediately before it, each followed by the
+  observers that its value satisfies. Which ones did is left open. The masks only record that an operation was open
+  at such a point: `need` is cleared for a plain write, and `free` is set for an observer, where it has no other
+  meaning. The question is settled when one of them completes unused. A write that completes hidden satisfies every
+  observer that was open at that point, for free. An observer that completes unsatisfied may use a hidden write,
+  which is then no longer free. The last such point serves them all, because each marked operation was open at it.
+* So a plain write in the middle of a sequence is useful only if it enables an operation that inspects the value.
+  Otherwise the next operation is also a plain write, and hides it.
+* Among equivalent open operations, the one that completes first goes first (by an exchange argument).
+* Observers that only the transition table can judge are handled the same way. Their transitions are looked up
+  before a configuration is written, so nothing is half done when the kernel returns to Python for a missing one.
+* A configuration dominates another with the same value if it needs no more and has no less free. The other is
+  dropped. This is only an optimization, so only a window of the set is scanned.
 
-Memory is that of two sets of configurations over open operations: it does not grow with the length of the history.
+The memory is two sets of configurations over the open operations. It does not grow with the length of the history.
 """
 
 from __future__ import annotations
@@ -64,37 +64,36 @@ from .linearizability_transitions import (
     VALUE,
     fits,
     lookup,
-    mixed,
+    mix,
     step,
 )  # fmt: skip
 
 Array = NDArray[np.int64]
 Branch = tuple[int, int, int, bool]
 
-# progress: where the sweep stands, so that it can be left after any step and resumed. LOOKED: 1 if there are observers
-# that the table judges. MOST: configurations that are followed after a completion; CUT: 1 where the key had
-# more of them.
+# The entries of `progress`, which lets the sweep stop after any step and resume. LOOKED is 1 if some observers need the
+# transition table. MOST is the beam width after a completion, and CUT is 1 if the key exceeded it.
 KEY, EVENT, SIDE, COUNT, NEXT, QUEUE, STEPS, PENDING = 0, 1, 2, 3, 4, 5, 6, 7
 VACANT, LOGGED, STATE, ARGUMENT, STAGE, STAMP, PEAK, SLOTS, WORDS, GIVEN = 8, 9, 10, 11, 12, 13, 14, 15, 16, 17
 LOOKED, MOST, CUT = 18, 19, 20
 PROGRESS = 21
 
-# keys: one row a key. FINAL is the log entry of one configuration at the end.
+# The columns of `keys`, which has one row per key. FINAL is the log entry of one final configuration.
 FIRST_EVENT, END_EVENT, INITIAL, VERDICT, FAILED_AT, FINAL = 0, 1, 2, 3, 4, 5
 
 HOLDS, VIOLATED, PAUSED, FULL, MISSING = 1, 2, 3, 4, 5
 OVERFLOW = 6
 BITS = 62
-CROWD = 32
-"""Sets of so many configurations are worth a search for ones that later ones make superfluous."""
+PRUNE_FROM = 32
+"""Sets with at least this many configurations are worth pruning."""
 
 SPARE = 4
-"""Where only some configurations are followed, they are chosen from so many times as many."""
+"""A beam is chosen from this many times as many candidates."""
 
 
 @kernel
-def judged(progress: Array, actions: Array, work: Array, state: int, transitions: Array) -> bool:
-    """Whether the table has what every open observer says of a value; if not, what is missing is in STATE, ARGUMENT."""
+def has_transitions(progress: Array, actions: Array, work: Array, state: int, transitions: Array) -> bool:
+    """Whether the table has every open observer's transition from a state. If not, sets STATE and ARGUMENT."""
     if not progress[LOOKED]:
         return True
     for position in range(progress[PENDING]):
@@ -107,7 +106,7 @@ def judged(progress: Array, actions: Array, work: Array, state: int, transitions
 
 
 @kernel
-def place_anew(progress: Array, old: Array, configs: Array) -> None:
+def move_sets(progress: Array, old: Array, configs: Array) -> None:
     """Moves both sets into larger arrays."""
     words = progress[WORDS]
     for side in range(2):
@@ -116,7 +115,7 @@ def place_anew(progress: Array, old: Array, configs: Array) -> None:
             copy_row(old, side, row, configs, side, row)
             h = old[side, row, VALUE_OF]
             for column in range(MASKS, MASKS + 2 * words):
-                h = mixed(h, old[side, row, column])
+                h = mix(h, old[side, row, column])
             size = configs.shape[1]
             place = h & (size - 1)
             while configs[side, place, BUCKET] > 0:
@@ -124,7 +123,7 @@ def place_anew(progress: Array, old: Array, configs: Array) -> None:
             configs[side, place, BUCKET] = row + 1
             configs[side, row, PLACE] = place
             value = configs[side, row, VALUE_OF]
-            among = mixed(value, 0) & (size - 1)
+            among = mix(value, 0) & (size - 1)
             while configs[side, among, HEAD] > 0 and configs[side, configs[side, among, HEAD] - 1, VALUE_OF] != value:
                 among = (among + 1) & (size - 1)
             configs[side, row, LINK] = configs[side, among, HEAD]
@@ -134,7 +133,7 @@ def place_anew(progress: Array, old: Array, configs: Array) -> None:
 
 @kernel
 def begin(progress: Array, keys: Array, work: Array, configs: Array) -> None:
-    """The one configuration before a key's first event."""
+    """Sets up the single configuration before a key's first event."""
     side = progress[SIDE]
     forget(configs, side, progress[COUNT])
     forget(configs, 1 - side, progress[NEXT])
@@ -159,8 +158,8 @@ def begin(progress: Array, keys: Array, work: Array, configs: Array) -> None:
 
 
 @kernel
-def invoked(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
-    """An operation opens: it takes a slot, and every configuration has it before it. MISSING as in `extend`."""
+def on_invoke(progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, op: int) -> int:
+    """Opens an operation: gives it a slot and adds it to every configuration. It may return MISSING, like `extend`."""
     words, slots = progress[WORDS], progress[SLOTS]
     if actions[op, EFFECT] == STAYS and actions[op, VALUE] >= 0:
         for row in range(progress[COUNT]):
@@ -191,15 +190,15 @@ def invoked(progress: Array, actions: Array, work: Array, configs: Array, transi
             configs[side, row, MASKS + words + word] |= bit
         else:
             configs[side, row, MASKS + word] |= bit
-            # A plain write that never completes is needed by nobody; its bit says that no moment could hide it yet.
+            # A plain write that never completes is not needed. Its bit only says that nothing could hide it yet.
             if not observer and (actions[op, REQUIRED] or actions[op, PLAIN]):
                 configs[side, row, MASKS + words + word] |= bit
     return HOLDS
 
 
 @kernel
-def closed(progress: Array, actions: Array, work: Array, op: int) -> None:
-    """An operation is over: its slot may be used again. It was the first of the open ones to complete."""
+def free_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
+    """Frees the slot of a completed operation, which is the first of the open ones."""
     slots, words = progress[SLOTS], progress[WORDS]
     slot = actions[op, SLOT]
     for position in range(1, progress[PENDING]):
@@ -214,7 +213,7 @@ def closed(progress: Array, actions: Array, work: Array, op: int) -> None:
 
 @kernel
 def release(progress: Array, actions: Array, configs: Array, op: int, word: int, bit: int) -> bool:
-    """An operation that no configuration needs, and that none can still use, only leaves: whether it is so."""
+    """Removes an operation if no configuration needs it or can still use it, and returns whether it did."""
     side, words = progress[SIDE], progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
     for row in range(progress[COUNT]):
@@ -229,7 +228,7 @@ def release(progress: Array, actions: Array, configs: Array, op: int, word: int,
 
 @kernel
 def survive(progress: Array, configs: Array, source: int, row: int, word: int, bit: int) -> bool:
-    """A configuration in which the completing operation has happened goes into the next set."""
+    """Adds a configuration in which the completing operation has taken effect to the next set."""
     words = progress[WORDS]
     target = 1 - progress[SIDE]
     count = progress[NEXT]
@@ -253,7 +252,7 @@ def answer(
     state: int,
     hidden: int,
 ) -> None:
-    """Answers the observers that fit a value: all that are open or, where the value was hidden, those open then."""
+    """Satisfies the open observers that fit a value. If the value was hidden, only those that were open then."""
     side, words, slots = progress[SIDE], progress[WORDS], progress[SLOTS]
     waiting = 0
     for w in range(words):
@@ -271,7 +270,7 @@ def answer(
 
 @kernel
 def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
-    """Writes a configuration behind the current set, with one operation no longer free; returns its row."""
+    """Appends a copy of a configuration in which one operation is no longer free, and returns its row."""
     side, words = progress[SIDE], progress[WORDS]
     new = progress[COUNT]
     copy_row(configs, side, row, configs, side, new)
@@ -285,7 +284,7 @@ def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: 
 def child(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, op: int, state: int
 ) -> int:
-    """Writes behind the current set what a configuration becomes when an open operation takes effect."""
+    """Appends the configuration that results when an open operation takes effect, and returns its row."""
     side, words, slots = progress[SIDE], progress[WORDS], progress[SLOTS]
     new = copy_without(progress, actions, configs, row, op)
     configs[side, new, VALUE_OF] = state
@@ -299,7 +298,7 @@ def child(
 
 @kernel
 def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
-    """Adds a step to the log, where there is room: an operation, or -1 - operation where it was hidden; the value."""
+    """Logs a step if there is space: the operation, or -1 - operation if it was hidden, and the value."""
     logged = progress[LOGGED]
     if logged < len(log):
         log[logged, 0] = parent
@@ -319,7 +318,7 @@ def uncover(
     row: int,
     completing: int,
 ) -> None:
-    """An unanswered observer completes: any write that was hidden while both were open may have answered it."""
+    """Satisfies a completing observer with each write that was hidden while both were open."""
     side, words = progress[SIDE], progress[WORDS]
     marks = 2 * progress[SLOTS] + 2 * words
     own_word, own_bit = actions[completing, SLOT] // BITS, 1 << (actions[completing, SLOT] % BITS)
@@ -346,7 +345,7 @@ def uncover(
 def enables(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, row: int, state: int
 ) -> bool:
-    """Whether an operation that looks at the value and is free in the configuration may happen at this value."""
+    """Whether this value enables some free operation that inspects the value."""
     for position in range(progress[PENDING]):
         op = work[position]
         if actions[op, EFFECT] == STAYS or actions[op, PLAIN]:
@@ -360,7 +359,7 @@ def enables(
 
 @kernel
 def waits(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
-    """Whether an operation has to wait for another one, of its own process, that has not happened yet."""
+    """Whether an operation must wait for an earlier one of its own process that has not taken effect."""
     before = actions[op, AFTER]
     if before < 0 or actions[before, SLOT] < 0:
         return False
@@ -379,7 +378,7 @@ def branch(
     row: int,
     chosen: Branch,
 ) -> None:
-    """One configuration more. chosen: the operation, the value it leaves, the completing one, whether that is done."""
+    """Adds one configuration. chosen: the operation, the new value, the completing operation, and if it is done."""
     op, state, completing, done = chosen
     side, words = progress[SIDE], progress[WORDS]
     new = child(progress, actions, work, configs, transitions, row, op, state)
@@ -406,8 +405,11 @@ def extend(
     row: int,
     completing: int,
 ) -> int:
-    """All that one configuration becomes by one more operation. MISSING where a transition has to be computed first,
-    FULL where the sets need larger arrays; then it is called again and finds what it has done already."""
+    """Extends one configuration by each possible next operation.
+
+    Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays. It is then called
+    again, and skips what it has already done.
+    """
     side, words = progress[SIDE], progress[WORDS]
     marks = 2 * progress[SLOTS] + 2 * words
     observer = actions[completing, EFFECT] == STAYS
@@ -432,7 +434,7 @@ def extend(
                 break
             state, more = entry >> 1, entry & 1
             nth += 1
-            if not judged(progress, actions, work, state, transitions):
+            if not has_transitions(progress, actions, work, state, transitions):
                 return MISSING
             if progress[COUNT] + 2 >= configs.shape[1] // 2 or progress[NEXT] + 2 >= configs.shape[1] // 2:
                 return FULL
@@ -448,7 +450,7 @@ def extend(
 def resolve(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, row: int, op: int
 ) -> int:
-    """What becomes of one configuration when an operation completes. MISSING and FULL as in `extend`."""
+    """Computes the successors of one configuration at a completion. It may return MISSING or FULL, like `extend`."""
     side, words = progress[SIDE], progress[WORDS]
     word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
     needed = configs[side, row, MASKS + words + word] & bit
@@ -461,7 +463,7 @@ def resolve(
         survive(progress, configs, side, row, word, bit)
         return HOLDS
     elif not needed and row < progress[GIVEN]:
-        # Only in configurations that stood before this event: in the others this write would not come last.
+        # This applies only to configurations from before this event. In the others, this write would not come last.
         new = copy_without(progress, actions, configs, row, op)
         answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
         survive(progress, configs, side, new, word, bit)
@@ -469,20 +471,20 @@ def resolve(
 
 
 @kernel
-def completed(
+def on_complete(
     progress: Array, actions: Array, work: Array, configs: Array, transitions: Array, log: Array, op: int
 ) -> int:
-    """An operation completes: it has happened in every configuration of the next set."""
+    """Processes a completion, so that the operation has taken effect in every configuration of the next set."""
     side, words = progress[SIDE], progress[WORDS]
     room = configs.shape[1] // 2 - progress[SLOTS] - 4
     if progress[STAGE] == 1:
         word, bit = actions[op, SLOT] // BITS, 1 << (actions[op, SLOT] % BITS)
         if release(progress, actions, configs, op, word, bit):
-            closed(progress, actions, work, op)
+            free_slot(progress, actions, work, op)
             return HOLDS
         forget(configs, side, progress[COUNT])
         progress[COUNT] = rehash(configs, side, progress[COUNT], words)
-        if progress[COUNT] >= CROWD:
+        if progress[COUNT] >= PRUNE_FROM:
             progress[COUNT] = prune(configs, side, progress[COUNT], words)
         progress[QUEUE] = 0
         progress[GIVEN] = progress[COUNT]
@@ -511,7 +513,7 @@ def completed(
     progress[SIDE] = 1 - side
     progress[COUNT] = progress[NEXT]
     progress[NEXT] = 0
-    closed(progress, actions, work, op)
+    free_slot(progress, actions, work, op)
     return HOLDS
 
 
@@ -526,11 +528,15 @@ def advance(
     transitions: Array,
     log: Array,
 ) -> int:
-    """Goes on with the sweep for progress[STEPS] steps.
+    """Continues the sweep for progress[STEPS] steps, and returns why it stopped.
 
-    Returns HOLDS when every key is done; VIOLATED when one is found to be: its last set is still there, call again for
-    the rest; PAUSED when steps are used up; FULL when the sets need larger arrays; MISSING when (STATE, ARGUMENT) needs
-    a transition. events: 2 * operation, plus 1 for a completion, key after key, in order of time.
+    HOLDS: every key is done.
+    VIOLATED: one key has no linearization. Its last set is still there. Call again for the remaining keys.
+    PAUSED: the steps are used up.
+    FULL: the sets need larger arrays.
+    MISSING: the transition for (STATE, ARGUMENT) is needed.
+
+    events: 2 * operation, plus 1 for a completion, sorted by key and time.
     """
     while progress[KEY] < len(keys):
         key = progress[KEY]
@@ -542,7 +548,7 @@ def advance(
             event = events[progress[EVENT]]
             op = event >> 1
             if event & 1:
-                status = completed(progress, actions, work, configs, transitions, log, op)
+                status = on_complete(progress, actions, work, configs, transitions, log, op)
                 if status == VIOLATED:
                     keys[key, VERDICT] = VIOLATED
                     keys[key, FAILED_AT] = progress[EVENT]
@@ -553,7 +559,7 @@ def advance(
                     return status
             else:
                 progress[STEPS] -= 1 + progress[COUNT]
-                if invoked(progress, actions, work, configs, transitions, op) == MISSING:
+                if on_invoke(progress, actions, work, configs, transitions, op) == MISSING:
                     return MISSING
             progress[EVENT] += 1
         keys[key, VERDICT] = HOLDS

@@ -1,4 +1,4 @@
-"""What operations do to a value, by columns of their own or by a table of transitions that Python fills in."""
+"""Applies operations to a value, using their own columns or a transition table that Python fills in."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
 
-# actions: one row an operation. SAME numbers equal actions; REQUIRED: 1 if it certainly took effect; PLAIN: 1 if it may
-# happen at any value and leaves one of its own; DEADLINE: the event at which it completes; SLOT: the sweep writes it.
-# AFTER: an operation that must have happened before, open longer than this one is not yet; -1: none.
+# The columns of `actions`, which has one row per operation. SAME numbers the classes of equal actions. REQUIRED is 1 if
+# the operation certainly took effect. PLAIN is 1 if it can happen at any value and writes a fixed one. DEADLINE is the
+# event at which it completes. SLOT is set by the sweep. AFTER is an operation that must take effect first, or -1.
 EQUALS, OR_EQUALS, DIFFERS, EFFECT, VALUE, SAME = 0, 1, 2, 3, 4, 5
 REQUIRED, PLAIN, DEADLINE, SLOT, AFTER = 6, 7, 8, 9, 10
 ACTION = 11
 
-# transitions: a hash table of (state, argument, which of the successors, 2 * successor + 1 where there are more; or
-# REFUSED).
+# `transitions` is a hash table of rows (state, argument, index of the successor, result). The result is 2 * successor,
+# plus 1 if there are more, or REFUSED.
 
 STAYS, COMPUTED, KEEPS, REFUSED, UNTABLED = -1, -2, -3, -1, -3
-"""Effects that are no values. KEEPS: as STAYS, but the operation takes effect in its turn, like one that changes."""
+"""Special effects and results. KEEPS is like STAYS, but the operation waits for its turn like an update."""
 
 
 @kernel
-def mixed(a: int, b: int) -> int:
-    """A hash of two numbers; shifts only, so that it is the same interpreted and compiled."""
+def mix(a: int, b: int) -> int:
+    """Hashes two numbers. It uses only shifts, so that it is the same interpreted and compiled."""
     h = a ^ (b << 21) ^ (b >> 11) ^ (b << 3)
     h ^= (h << 13) & 0x3FFFFFFFFFFFFFFF
     h ^= (h >> 7) & 0x01FFFFFFFFFFFFFF
@@ -35,9 +35,9 @@ def mixed(a: int, b: int) -> int:
 
 @kernel
 def lookup(transitions: Array, state: int, argument: int, nth: int) -> int:
-    """The table's entry for a successor; UNTABLED where Python has to say."""
+    """The table's entry for a successor; UNTABLED if Python has to compute it."""
     size = len(transitions)
-    place = mixed(mixed(state, argument), nth) & (size - 1)
+    place = mix(mix(state, argument), nth) & (size - 1)
     while transitions[place, 0] >= 0:
         if transitions[place, 0] == state and transitions[place, 1] == argument and transitions[place, 2] == nth:
             return int(transitions[place, 3])
@@ -47,9 +47,9 @@ def lookup(transitions: Array, state: int, argument: int, nth: int) -> int:
 
 @kernel
 def remember(transitions: Array, state: int, argument: int, nth: int, result: int) -> None:
-    """Adds a transition; the table must have room."""
+    """Adds a transition. The table must have space."""
     size = len(transitions)
-    place = mixed(mixed(state, argument), nth) & (size - 1)
+    place = mix(mix(state, argument), nth) & (size - 1)
     while transitions[place, 0] >= 0:
         place = (place + 1) & (size - 1)
     transitions[place, 0] = state
@@ -68,7 +68,7 @@ def rehash(transitions: Array, larger_out: Array) -> None:
 
 @kernel
 def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
-    """Whether the operation may happen at this value; an observer that the table judges must be in the table."""
+    """Whether an operation can happen at this value. An observer that needs the table must already be in it."""
     equals = actions[op, EQUALS]
     if equals >= 0 and state != equals and state != actions[op, OR_EQUALS]:
         return False
@@ -79,7 +79,7 @@ def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
 
 @kernel
 def step(actions: Array, op: int, state: int, nth: int, transitions: Array) -> int:
-    """Twice the value after the operation, plus 1 where there are more successors; or REFUSED, or UNTABLED."""
+    """Twice the value after the operation, plus 1 if there are more successors; or REFUSED or UNTABLED."""
     if not fits(actions, op, state, transitions):
         return REFUSED
     effect = actions[op, EFFECT]

@@ -1,4 +1,4 @@
-"""An order of the values of one register, where real time is known up to a skew and program order exactly."""
+"""Orders the values of one register, given real time up to a skew and exact program order."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
 
-# zone: one row a cluster (a write and the reads of its value).
+# The columns of `zone`, which has one row per cluster (a write and the reads of its value).
 LOW, HIGH = 0, 1
-# sorting: clusters by low, and by high.
+# The columns of `sorting`: the clusters sorted by low, and by high.
 BY_LOW, BY_HIGH = 0, 1
 
 
@@ -19,14 +19,15 @@ BY_LOW, BY_HIGH = 0, 1
 def values_order(
     zone: Array, sorting: Array, first_edge: Array, edges: Array, waits: Array, free_out: Array, order_out: Array
 ) -> int:
-    """Topological order of the clusters (Kahn 1962); returns how many have a place: all, or there is a cycle.
+    """Sorts the clusters topologically (Kahn 1962). Returns how many were placed, which is all unless there is a cycle.
 
-    c comes before d if low[c] < high[d], c is not d: some operation of c had ended when one of d began, beyond doubt;
-    or if there is an edge: edges[first_edge[c]:first_edge[c + 1]] are the clusters that c precedes in program order.
-    waits: how many edges lead to each cluster; it is used up.
+    Cluster c precedes another cluster d if low[c] < high[d], which means that an operation of c certainly ended before
+    one of d began. It also precedes the clusters edges[first_edge[c]:first_edge[c + 1]] in program order.
 
-    The n^2 pairs of the first kind are never looked at: a cluster has no such predecessor left once its high is not
-    above the lowest low of the *others* that are left, and that bound only rises.
+    The n^2 pairs of the first kind are never enumerated. A cluster has no such predecessor once its high is at most the
+    lowest low of the *other* remaining clusters, and that bound only rises.
+
+    waits: the number of edges into each cluster. It is overwritten.
     """
     n = len(zone)
     tail, place = 0, 0

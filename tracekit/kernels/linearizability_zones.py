@@ -1,4 +1,4 @@
-"""Zones of Gibbons and Korach (1997): registers whose written values are all different."""
+"""The zones of Gibbons and Korach (1997), for registers whose written values are all distinct."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ Array = NDArray[np.int64]
 
 @kernel
 def zones(start: Array, end: Array, cluster: Array, first_out: Array, last_out: Array) -> None:
-    """Per cluster (a write and the reads of its value) the operation that ends first and the one that starts last.
+    """For each cluster (a write and its reads), finds the operation that ends first and the one that starts last.
 
-    first_out and last_out come filled with -1. Operations of a negative cluster are left out.
+    first_out and last_out are -1 on entry. Operations with a negative cluster are skipped.
     """
     for i in range(len(start)):
         c = cluster[i]
@@ -30,18 +30,17 @@ def zones(start: Array, end: Array, cluster: Array, first_out: Array, last_out: 
 def conflicts(
     order: Array, key: Array, low: Array, high: Array, first_out: Array, second_out: Array, count_out: Array
 ) -> None:
-    """Per key the first two clusters that cannot be put in any order, and how many clusters clash with one before.
+    """For each key, finds the first two clusters that cannot be ordered, and counts the clusters with such a conflict.
 
-    low[c] is the earliest end in cluster c, high[c] the latest start. Some operation of c precedes one of d exactly if
-    low[c] < high[d]; so c and d clash if low[c] < high[d] and low[d] < high[c]. `order` sorts clusters by key, then
-    min(low, high), backward zones (high <= low) before forward ones.
+    low[c] is the earliest end in cluster c, and high[c] the latest start. Some operation of c precedes one of d exactly
+    if low[c] < high[d]. So c and d conflict if low[c] < high[d] and low[d] < high[c]. `order` sorts the clusters by
+    key, then by min(low, high), with backward zones (high <= low) before forward ones.
 
-    Why a sweep is enough. A clash needs a forward zone (low < high): with both backward,
-    high[d] <= low[d] < high[c] <= low[c] < high[d]. Let c be the forward one that comes first in `order`. If d is
-    forward, low[c] <= low[d] < high[d] and only low[d] < high[c] is open. If d is backward, low[c] < high[d] makes
-    high[d] the larger of the two places in `order`, so d comes after c, and only low[d] < high[c] is open. Both ask
-    for the largest high among the forward zones before d. That forward zone also has low before d's place: for a
-    backward d strictly, unless low[c] == high[d], and then d stands before c.
+    One sweep is enough. A conflict needs a forward zone (low < high), because two backward ones would give high[d] <=
+    low[d] < high[c] <= low[c] < high[d]. Let c be the forward zone that comes first in `order`. If d is forward, then
+    low[c] <= low[d] < high[d]. If d is backward, low[c] < high[d] puts d after c. In both cases only low[d] < high[c]
+    remains to be tested, so it suffices to know the largest high among the forward zones before d. That zone's low is
+    also before d's sort position. For a backward d it is strictly before, since d sorts first if low[c] == high[d].
     """
     current = -1
     reach = -1

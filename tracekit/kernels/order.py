@@ -1,4 +1,4 @@
-"""Loops of matching and ordering."""
+"""Loops that match messages and order events."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ AMBIGUOUS = 2
 
 @kernel
 def file_order(process: Int32, count: Int64, place_out: Int64) -> None:
-    """For each row how many earlier rows have its process. count: shape (processes,), zero on entry."""
+    """Numbers the rows of each process in file order. count: shape (processes,), zero on entry."""
     for row in range(len(process)):
         p = process[row]
         place_out[row] = count[p]
@@ -29,35 +29,36 @@ def file_order(process: Int32, count: Int64, place_out: Int64) -> None:
 
 @kernel
 def program_order(process: Int32, seq: Int64, starts_out: Int64, rows_out: Int64) -> int:
-    """Rows process after process, each process's as they stand in the file; tells what that order is worth.
+    """Groups the rows by process, keeping file order, and reports how that order relates to seq.
 
-    starts_out: shape (processes + 1,), zero on entry. Returns OUT_OF_ORDER where a process's seq falls; COUNTED where
-    each process's seqs are 0, 1, 2, ...; else IN_ORDER.
+    Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1, 2, ..., and IN_ORDER
+    otherwise. starts_out: shape (processes + 1,), zero on entry.
     """
     for row in range(len(process)):
         starts_out[process[row] + 1] += 1
     for p in range(len(starts_out) - 1):
         starts_out[p + 1] += starts_out[p]
     cursor = starts_out[:-1].copy()
-    found = COUNTED
+    status = COUNTED
     for row in range(len(process)):
         p = process[row]
         place = cursor[p]
         rows_out[place] = row
         cursor[p] = place + 1
-        if seq[row] != place - starts_out[p] and found == COUNTED:
-            found = IN_ORDER
+        if seq[row] != place - starts_out[p] and status == COUNTED:
+            status = IN_ORDER
         if place > starts_out[p] and seq[row] < seq[rows_out[place - 1]]:
-            found = OUT_OF_ORDER
-    return found
+            status = OUT_OF_ORDER
+    return status
 
 
 @kernel
 def last_of(rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events_out: Int64, last_out: Int32) -> None:
-    """Chosen events process after process in program order, and for each event the last one at or before it there.
+    """Lists the chosen events in program order, and finds the last one at or before each event in its process.
 
-    rows: every row, each process's in program order; empty: as they stand in the file. starts_out: where each process's
-    begin, shape (processes + 1,), zero on entry. last_out: place in `events_out`; -1 where there is none.
+    rows: all rows in program order; empty to use file order.
+    starts_out: shape (processes + 1,), zero on entry: where each process begins.
+    last_out: an index into `events_out`, or -1.
     """
     for row in range(len(process)):
         if chosen[row]:
@@ -76,7 +77,7 @@ def last_of(rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events
 
 @kernel
 def extent(values: Int64, valid: Bool) -> tuple[int, int]:
-    """Smallest and largest of the valid values; the other way round where there is none. valid: empty: all are."""
+    """The smallest and largest valid value; low > high if there is none. An empty `valid` means that all are."""
     low, high = LARGEST, -LARGEST
     for row in range(len(values)):
         if len(valid) == 0 or valid[row]:
@@ -86,14 +87,14 @@ def extent(values: Int64, valid: Bool) -> tuple[int, int]:
 
 @kernel
 def dense(values: Int64, valid: Bool, low: int, dense_out: Int64) -> None:
-    """Values counted from the lowest; -1 where not valid. valid: empty: all are."""
+    """Subtracts the lowest value from each, and gives -1 for invalid ones. If `valid` is empty, all are valid."""
     for row in range(len(values)):
         dense_out[row] = values[row] - low if len(valid) == 0 or valid[row] else -1
 
 
 @kernel
 def times_taken(receives: Int64, identity: Int64, times_out: Int8) -> int:
-    """How often each message id was received: 0, 1, or 2 for several times; the largest of these."""
+    """Counts the receives of each message id, up to 2, and returns the largest count."""
     most = 0
     for row in receives:
         times_out[identity[row]] = min(times_out[identity[row]] + 1, 2)
@@ -103,9 +104,9 @@ def times_taken(receives: Int64, identity: Int64, times_out: Int8) -> int:
 
 @kernel
 def matching(kind: Int8, process: Int32, index: Int64, message: Int64, send_out: Int64, state_out: Int8) -> None:
-    """For each message id its earliest send; `state_out` tells ids sent again, and ids sent by several processes.
+    """Finds the earliest send of each message id. `state_out` marks ids that were resent or have several senders.
 
-    message: id per row, dense from 0; -1 where there is none. send_out: row of the send by id, -1 on entry.
+    message: the dense id of each row, or -1. send_out: the row of each id's send; -1 on entry.
     """
     for row in range(len(kind)):
         if kind[row] != SEND or message[row] < 0:
@@ -125,7 +126,7 @@ def matching(kind: Int8, process: Int32, index: Int64, message: Int64, send_out:
 
 @kernel
 def delivered(kind: Int8, identity: Int64, send: Int64, state: Int8, send_of_out: Int64) -> None:
-    """For each receive the send of its message id, where one process sent it; -1 for it without one, and for others."""
+    """Gives each receive the send of its message id if only one process sent it. All other rows get -1."""
     for row in range(len(kind)):
         send_of_out[row] = -1
         if kind[row] == RECEIVE and identity[row] >= 0 and state[identity[row]] != AMBIGUOUS:
@@ -144,14 +145,15 @@ def vector_rows(
     rows_out: Int32,
     cursor_out: Int64,
 ) -> int:
-    """Vector clocks at receives, by Kahn's algorithm with one cursor a process and a list of waiting processes.
+    """Computes the vector clock of each receive by Kahn's algorithm, with one cursor per process.
 
-    receives: rows of matched receives, process after process in program order; sends: the send of each; starts: where
-    each process's receives begin (shape processes + 1). column: shape (processes,), the column that each process's
-    component gets, -1 for none. rows_out: shape (receives, columns + 1), zero on entry; its last column is the Lamport
-    timestamp of the receive, which between receives grows by one an event.
-    cursor_out: shape (processes), the first receive of each process that could not be ordered (``starts[p + 1]``
-    where all could). Returns how many receives were ordered: fewer than all where the relation has a cycle.
+    receives, sends: the rows of the matched receives in program order, and the send of each.
+    starts: shape (processes + 1,): where each process's receives begin.
+    column: shape (processes,): the output column for each process's component, or -1.
+    rows_out: shape (receives, columns + 1), zero on entry. The last column is the receive's Lamport timestamp, which
+        grows by one per event between receives.
+    cursor_out: shape (processes,): each process's first receive that could not be ordered, or ``starts[p + 1]``.
+    Returns the number of receives ordered, which is less than all if there is a cycle.
     """
     processes, columns = len(starts) - 1, rows_out.shape[1] - 1
     first_waiter = np.full(processes, -1, np.int64)
@@ -173,7 +175,7 @@ def vector_rows(
             known = last_receive[send]
             q = process[send]
             if known >= cursor_out[q]:
-                # The sender's past is not known yet: wait until that receive of the sender is done.
+                # The sender's past is not known yet, so wait until its last receive has been processed.
                 waits_for[p] = known
                 next_waiter[p] = first_waiter[q]
                 first_waiter[q] = p
@@ -217,9 +219,9 @@ def vector_rows(
 def frontier(
     last: int, sends: Int64, starts: Int64, process: Int32, index: Int64, last_receive: Int32, frontier_out: Int64
 ) -> None:
-    """The vector of the event at the row `last`, by walking back along each message in its past once.
+    """Computes the vector of the event in row `last`, by following each message in its past backwards once.
 
-    sends, starts: as in `vector_rows`. frontier_out: shape (processes,), zero on entry.
+    sends, starts: see `vector_rows`. frontier_out: shape (processes,), zero on entry.
     """
     followed, waiting = starts.copy(), np.empty(len(sends) + 1, np.int64)
     waiting[0], count = last, 1

@@ -10,10 +10,10 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def lower_hull(x: Int64, y: Int64, kept_out: Bool) -> None:
-    """Marks the corners of the lower convex hull of points (Andrew's monotone chain). O(points).
+    """Marks the corners of the lower convex hull of some points (Andrew's monotone chain). O(points).
 
-    x, y: ascending by x, then by y. Turns are decided in floating point: a corner that stands out by less than about
-    one part in 2^52 may be taken for a point of an edge.
+    x, y: sorted by x, then by y. Turns are computed in floating point, so a corner that sticks out by less than about
+        one part in 2^52 may be treated as part of an edge.
     """
     hull = np.empty(len(x), np.int64)
     size = 0

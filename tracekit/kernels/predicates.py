@@ -1,6 +1,6 @@
-"""Loops over local states in search of global ones.
+"""Searches the local states of processes for a global state that satisfies a conjunction.
 
-State k of a process is the one after its first k events. A run is a longest stretch of states in which the process's
+State k of a process is the state after its first k events. A run is a maximal stretch of states in which the process's
 condition is true, given by its first and last state.
 """
 
@@ -25,11 +25,14 @@ def earliest_cut(
     run_starts: Int64,
     counts_out: Int64,
 ) -> bool:
-    """The earliest consistent choice of a true state of each process; false where there is none.
+    """Finds the earliest consistent choice of one true state per process. Returns False if there is none.
 
-    rows, starts: all rows in program order. last_receive, vectors: of happens-before. first, last, run_starts: the
-    runs, process after process. counts_out: on entry `IRRELEVANT` for processes without a condition, else anything;
-    then the states. A state that another chosen one knows to be over is given up (Garg and Waldecker 1994).
+    A state is discarded if another chosen state knows that it has ended (Garg and Waldecker 1994).
+
+    rows, starts: all rows in program order.
+    last_receive, vectors: see `HappensBefore`.
+    first, last, run_starts: the runs, sorted by process.
+    counts_out: the states. On entry it is `IRRELEVANT` for processes without a condition.
     """
     processes = len(counts_out)
     run = run_starts[:-1].copy()
@@ -80,11 +83,12 @@ def unavoidable_runs(
     run_starts: Int64,
     run_out: Int64,
 ) -> bool:
-    """The earliest choice of a run of each process such that each begins before every other ends; false for none.
+    """Finds the earliest choice of one run per process in which each begins before every other ends, if there is one.
 
-    Arguments as in `earliest_cut`. run_out: on entry `IRRELEVANT` for processes without a condition; then the runs.
-    Run i ends with the event after its last state; if run j's first event does not happen before that, no later run
-    of j does either, and run i is given up (Garg and Waldecker 1996).
+    Run i ends with the event after its last state. If the start of run j does not happen before that, no later run of j
+    does either, so run i is discarded (Garg and Waldecker 1996).
+
+    run_out: the runs. On entry it is `IRRELEVANT` for processes without a condition. See `earliest_cut` for the rest.
     """
     processes = len(run_out)
     waiting = np.empty(processes, np.int64)
@@ -100,7 +104,7 @@ def unavoidable_runs(
     while size > 0:
         size -= 1
         changed = waiting[size]
-        # `changed` has a new run: its end against all beginnings, all ends against its beginning.
+        # `changed` has a new run. Compare its end with all starts, and its start with all ends.
         for other in range(processes):
             if other == changed or run_out[other] == IRRELEVANT:
                 continue

@@ -1,7 +1,7 @@
-"""Logs of a replicated state machine as one tree: a log is a node, its entries are the path from the root.
+"""Stores the logs of a replicated state machine as one tree. A log is a node, and its entries are the path to it.
 
-Equal prefixes are one node, so two logs share a prefix where their paths meet. A node is a row of seven numbers
-(`PARENT` ...); jump pointers (Myers, "An applicative random-access stack", 1983) find an entry by index in O(log n).
+Equal prefixes share their nodes. A node is a row of seven numbers (`PARENT` and so on). Jump pointers find an entry by
+index in O(log n) (Myers, "An applicative random-access stack", 1983).
 """
 
 from __future__ import annotations
@@ -18,16 +18,16 @@ LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = 0, 1, 2, 3, 4
 ROOT = 0
 UNKNOWN = -1
 BASE = -2
-"""Term of a node that stands for so many entries that nobody recorded."""
+"""The term of a node that represents a prefix of unrecorded entries."""
 ANY = -2
-"""Instead of the term of a log's last entry: several entries could be it."""
+"""Used as the term of a log's last entry if several entries could be the last."""
 HEADS = 256
-"""How many diverging committed logs are followed at once; a correct run has one."""
+"""How many diverging committed logs are followed at once. A correct run has one."""
 
 
 @kernel
 def ancestor(nodes: Int64, node: int, depth: int) -> int:
-    """The node of the entry at index `depth`; where that is not recorded, some node of another depth."""
+    """The node of the entry at index `depth`. If that entry is unrecorded, it is a node with another depth."""
     while nodes[node, DEPTH] > depth:
         jump = nodes[node, JUMP]
         node = jump if nodes[jump, DEPTH] >= depth else nodes[node, PARENT]
@@ -36,7 +36,7 @@ def ancestor(nodes: Int64, node: int, depth: int) -> int:
 
 @kernel
 def child(nodes: Int64, table: Int64, count: int, parent: int, depth: int, term: int, digest: int, change: int) -> int:
-    """The node of an entry behind a parent, made where there is none yet (then its number is `count`)."""
+    """The node of an entry after a parent. If there is none yet, it is created with the number `count`."""
     mask = len(table) - 1
     slot = (parent * 1000003) ^ ((term & 1048575) * 92821) ^ ((digest & 1073741823) * 31337)
     slot = (slot ^ (slot >> 15)) & mask
@@ -66,7 +66,7 @@ def child(nodes: Int64, table: Int64, count: int, parent: int, depth: int, term:
 
 @kernel
 def differ(nodes: Int64, first: int, second: int) -> bool:
-    """Whether two entries of one index certainly differ; what was not recorded may be equal."""
+    """Whether two entries with the same index certainly differ. Unrecorded parts may be equal."""
     for part in (TERM, DIGEST):
         a = nodes[first, part]
         b = nodes[second, part]
@@ -77,7 +77,7 @@ def differ(nodes: Int64, first: int, second: int) -> bool:
 
 @kernel
 def lowest_difference(nodes: Int64, first: int, second: int, low: int) -> int:
-    """The lowest index from `low` on, in both logs, at which they certainly differ; 0: none."""
+    """The lowest index from `low` on at which two logs certainly have different entries, or 0."""
     depth = min(nodes[first, DEPTH], nodes[second, DEPTH])
     a = ancestor(nodes, first, depth)
     b = ancestor(nodes, second, depth)
@@ -94,7 +94,7 @@ def lowest_difference(nodes: Int64, first: int, second: int, low: int) -> int:
 
 @kernel
 def entry_slot(nodes: Int64, named: Int64, depth: int, term: int) -> int:
-    """Where `named` has, or would have, the first node of an index and a term."""
+    """The slot in `named` for the first node with this index and term, whether or not it is filled."""
     mask = len(named) - 1
     slot = ((depth & 1099511627775) * 1000003) ^ ((term & 1048575) * 92821)
     slot = (slot ^ (slot >> 15)) & mask
@@ -105,7 +105,7 @@ def entry_slot(nodes: Int64, named: Int64, depth: int, term: int) -> int:
 
 @kernel
 def has_entry(nodes: Int64, tip: int, floor: int, index: int, term: int) -> bool:
-    """Whether a log has an entry of an index and a term; what was not recorded may be it."""
+    """Whether a log may have an entry with this index and term. An unrecorded entry may be the one."""
     if nodes[tip, DEPTH] < index:
         return False
     if index < floor:
@@ -120,20 +120,21 @@ def has_entry(nodes: Int64, tip: int, floor: int, index: int, term: int) -> bool
 def log_tree(
     starts: Int64, changes: Int64, entries: Int64, nodes_out: Int64, table: Int64, named: Int64, states_out: Int64
 ) -> int:
-    """Splices every log change into its process's log.
+    """Applies every log change to its process's log, and returns the number of nodes.
 
-    Index and term of an entry stand for the log up to it, whoever wrote that (Log Matching): so a snapshot does, and
-    the last entry that a process says its log has. Processes go on in turn: one whose log ends with such an entry waits
-    until that is written; if nobody goes on, the entry is not recorded.
+    By Log Matching, an entry's index and term identify the whole log up to it, whoever wrote that. So a snapshot, or
+    the last entry that a process reports, identifies a log too. Processes advance in turn, and one whose log ends with
+    such an entry waits until somebody writes it. If nobody can advance, the entry is unrecorded.
 
-    starts: where the changes of each process begin, which stand in program order; at last k.
-    changes: (k, 8) log_from (-1: none), known_from (-1), place in `entries`
-    and how many, index and term of a snapshot taken or installed (-1), those of the log's last entry (-1: not recorded,
-    `ANY`). entries: (m, 2) term, digest code; -1 unknown. nodes_out: (1 + m + 3 k, 7). table, named: powers of two of
-    -1, larger than the nodes. states_out: (k, 5) the log after the change (-1: unknown), first index of it that is
-    known, lowest index of an entry that the change removed or replaced by another (0: none), node of another process
-    that the last entry was taken for (-1: none), whether the log before was as it had been recorded (1, -1: certainly
-    not, 0: it may have been). Returns the number of nodes.
+    starts: where each process's changes begin, followed by k. Changes are in program order.
+    changes: shape (k, 8): log_from and known_from; the offset and count in `entries`; the index and term of a snapshot
+        taken or installed; the index and term (or `ANY`) of the log's last entry. -1 means absent.
+    entries: shape (m, 2): the term and the digest code, or -1 if unknown.
+    nodes_out: shape (1 + m + 3 k, 7).
+    table, named: hash tables filled with -1. Their sizes are powers of two larger than the number of nodes.
+    states_out: shape (k, 5): the log after the change (-1 if unknown); its first known index; the lowest index that the
+        change removed or replaced (0 if none); the other process's node that the last entry was identified with (-1 if
+        none); and whether the earlier log matched the recording (1 yes, -1 no, 0 maybe).
     """
     nodes_out[ROOT, :] = 0
     nodes_out[ROOT, TERM] = UNKNOWN
@@ -168,7 +169,7 @@ def log_tree(
 def log_up_to(
     nodes: Int64, table: Int64, named: Int64, count: int, index: int, term: int, change: int, give_up: bool
 ) -> int:
-    """The log that ends with an entry, whoever wrote that; -1: nobody has yet, and somebody may (unless `give_up`)."""
+    """The log that ends with an entry, whoever wrote it; -1 if nobody has yet and `give_up` is false."""
     if index == 0:
         return ROOT
     node = named[entry_slot(nodes, named, index, term)] if term >= 0 else UNKNOWN
@@ -192,7 +193,7 @@ def one_change(
     p: int,
     give_up: bool,
 ) -> int:
-    """One change of `log_tree`, at its process `p`; returns the number of nodes, -1: see `log_up_to`."""
+    """Applies one change of process `p` for `log_tree`. Returns the number of nodes, or -1 as `log_up_to` does."""
     start = changes[k, LOG_FROM]
     known = changes[k, KNOWN_FROM]
     index = changes[k, SNAPSHOT]
@@ -203,7 +204,7 @@ def one_change(
     floor = floors[p]
     depth = nodes[old, DEPTH] if old >= 0 else UNKNOWN
     agrees = 0
-    another = False  # whether the log is not the one that was rebuilt
+    another = False  # Whether the log differs from the one that was rebuilt so far.
     if installs:
         known = UNKNOWN
         another = not has_entry(nodes, tip, floor, index, term) if old >= 0 else start == index + 1
@@ -270,7 +271,7 @@ def one_change(
 
 @kernel
 def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: Int64) -> None:
-    """The node of the entry at an index of each log; -1: the entry is not recorded, -2: the log ends before."""
+    """Finds the node at an index of each log; -1 if the entry is unrecorded, and -2 if the log is shorter."""
     for i in range(len(logs)):
         out[i] = UNKNOWN
         if logs[i] < 0 or indexes[i] < 1:
@@ -285,7 +286,7 @@ def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: In
 
 @kernel
 def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> int:
-    """Adds a committed log to the heads: logs of which none is a prefix of another. Returns how many there are."""
+    """Adds a committed log to the heads, of which none is a prefix of another. Returns their new number."""
     for h in range(count):
         head = heads[h, 0]
         if ancestor(nodes, head, nodes[node, DEPTH]) == node:
@@ -303,11 +304,13 @@ def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> i
 
 @kernel
 def incomplete_leaders(nodes: Int64, commits: Int64, leaders: Int64, heads: Int64, out: Int64) -> bool:
-    """Leader Completeness: what a leader's log lacks of the entries committed in lower terms.
+    """Leader Completeness: finds the entries committed in earlier terms that a leader's log lacks.
 
-    commits: (c, 3) committed log, first known index, term; by term. leaders: (l, 3) log, first known index, term; by
-    term. heads: (`HEADS`, 2) scratch. out: (l, 2) lowest index at which the leader has no or another entry (0: none),
-    and the committed log that has it. Returns whether more logs diverged than were followed.
+    commits, leaders: shapes (c, 3) and (l, 3): log, first known index and term, sorted by term.
+    heads: scratch space of shape (`HEADS`, 2).
+    out: shape (l, 2): the lowest index at which the leader has no entry or a different one (0 if none), and the
+        committed log that has it.
+    Returns whether more logs diverged than could be followed.
     """
     count = 0
     c = 0
@@ -339,9 +342,9 @@ def incomplete_leaders(nodes: Int64, commits: Int64, leaders: Int64, heads: Int6
 
 @kernel
 def newest_entries(nodes: Int64, logs: Int64, lows: Int64, out: Int64) -> int:
-    """The recorded entries of each log from index `lows` on.
+    """Lists the recorded entries of each log from its index in `lows` on, and returns their number.
 
-    out: (entries, 2) which log, node; large enough. Returns how many there are.
+    out: shape (entries, 2): the log and the node. It must be large enough.
     """
     count = 0
     for i in range(len(logs)):
@@ -365,11 +368,12 @@ def stored_by(
     frontiers: Int64,
     out: Int64,
 ) -> None:
-    """Which processes certainly (2), possibly (1) or certainly not (0) hold an entry at their frontier.
+    """Finds whether each process certainly (2), possibly (1) or certainly not (0) holds an entry at its frontier.
 
-    entries: (k,) node of the entry. indexes: (k,) its index. logs, floors: (n,) log and first known index after each
-    event in program order. places: (p,) where each process's events begin. frontiers: (k, p) how many first events of
-    each process count. out: (k, p).
+    entries, indexes: shape (k,): each entry's node and index.
+    logs, floors: shape (n,): the log and its first known index after each event, in program order.
+    places: shape (p,): where each process's events begin.
+    frontiers, out: shape (k, p): the number of each process's events to consider, and the result.
     """
     for i in range(len(entries)):
         for p in range(frontiers.shape[1]):
@@ -392,8 +396,11 @@ def stored_by(
 
 @kernel
 def latest_marked(nodes: Int64, marked: NDArray[np.bool_], out: Int64) -> None:
-    """For each node the nearest marked one, itself included, on its path to the root; the root where there is none, -1
-    where entries in between are not recorded. Parents stand before their children."""
+    """Finds the nearest marked node on each node's path to the root, including the node itself.
+
+    The result is the root if there is none, and -1 if unrecorded entries lie in between. Parents precede their
+    children.
+    """
     out[ROOT] = ROOT
     for node in range(1, len(nodes)):
         if marked[node]:
@@ -406,8 +413,11 @@ def latest_marked(nodes: Int64, marked: NDArray[np.bool_], out: Int64) -> None:
 
 @kernel
 def committed_heads(nodes: Int64, commits: Int64, heads: Int64) -> int:
-    """The committed logs of which none is a prefix of another. commits: (c, 2) log, first known index. heads:
-    (`HEADS`, 2). Returns how many there are; more than heads: not all of them were followed."""
+    """Finds the committed logs of which none is a prefix of another, and returns their number.
+
+    commits: shape (c, 2): log and first known index. heads: shape (`HEADS`, 2). A larger number means that some were
+        dropped.
+    """
     count = 0
     for c in range(len(commits)):
         count = max(count, _include(nodes, heads, min(count, len(heads)), commits[c, 0], commits[c, 1]))

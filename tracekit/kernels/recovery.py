@@ -10,7 +10,7 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def at_most(offsets: Int64, values: Int64, a: int, b: int) -> bool:
-    """Whether the vector of row a is nowhere larger than the one of row b; shorter vectors end in zeros."""
+    """Whether the vector of row a is at most that of row b in every component. Missing components are zero."""
     first, second = offsets[a], offsets[b]
     size, other = offsets[a + 1] - first, offsets[b + 1] - second
     for c in range(size):
@@ -23,25 +23,25 @@ def at_most(offsets: Int64, values: Int64, a: int, b: int) -> bool:
 @kernel
 def entry(offsets: Int64, values: Int64, row: int, c: int) -> int:
     """One component of a row's vector."""
-    found: int = values[offsets[row] + c] if c < offsets[row + 1] - offsets[row] else 0
-    return found
+    component: int = values[offsets[row] + c] if c < offsets[row + 1] - offsets[row] else 0
+    return component
 
 
 @kernel
-def place_of(told: Int64, begin: int, end: int, value: int) -> int:
-    """The last place in a chain that a foreign component of `value` surely tells of; begin - 1 where there is none.
+def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
+    """The last position in a chain that a component `value` certainly knows of; begin - 1 if there is none.
 
-    told: by place, the smallest component that tells of it. Zero tells of nothing.
+    known_from: for each position, the smallest component that knows of it. A component of zero knows nothing.
     """
-    if value <= 0 or begin == end or told[begin] > value:
+    if value <= 0 or begin == end or known_from[begin] > value:
         return begin - 1
-    guess: int = begin + value - told[begin]  # every event ticks: then this is the place
-    if guess < end and told[guess] == value and (guess + 1 == end or told[guess + 1] > value):
+    guess: int = begin + value - known_from[begin]  # This is the right position if every event ticks.
+    if guess < end and known_from[guess] == value and (guess + 1 == end or known_from[guess + 1] > value):
         return guess
     low, high = begin, end
     while low < high:
         middle = (low + high) // 2
-        if told[middle] <= value:
+        if known_from[middle] <= value:
             low = middle + 1
         else:
             high = middle
@@ -49,8 +49,8 @@ def place_of(told: Int64, begin: int, end: int, value: int) -> int:
 
 
 @kernel
-def kept(back: Int64, at: int, begin: int) -> int:
-    """The last place at or before one that was not taken out; below `begin` where there is none. Halves paths."""
+def last_kept(back: Int64, at: int, begin: int) -> int:
+    """The last position at or before `at` that was not removed, or one below `begin`. It halves paths as it goes."""
     while at >= begin and back[at] != at:
         step = back[at]
         if step >= begin:
@@ -63,11 +63,13 @@ def kept(back: Int64, at: int, begin: int) -> int:
 def chains(
     rows: Int64, process: Int32, present: Bool, offsets: Int64, values: Int64, chain_out: Int64, starts_out: Int64
 ) -> int:
-    """Per process the events whose vectors never fall; of two neighbours that contradict each other, neither is kept.
+    """Keeps each process's events whose vectors never decrease, and returns how many there are.
 
-    rows: all rows, process after process in program order. chain_out: the rows kept, shape (n,); starts_out: where each
-    process's begin, shape (processes + 1,). Either of the two may be the wrong one; so at most twice as many events
-    are left out as have wrong clocks. Returns how many are kept.
+    Of two neighbours that contradict each other, both are dropped, since either may be wrong. So at most twice as many
+    events are dropped as have wrong clocks.
+
+    rows: all rows in program order.
+    chain_out, starts_out: shapes (n,) and (processes + 1,): the rows kept, and where each process begins.
     """
     count = 0
     current = -1
@@ -93,29 +95,30 @@ def chains(
 def contradictions(
     chain: Int64,
     starts: Int64,
-    told: Int64,
+    known_from: Int64,
     offsets: Int64,
     values: Int64,
     limit: Int64,
     back_out: Int64,
     why_out: Int64,
 ) -> None:
-    """Takes out events that contradict one they know of: whoever knows an event knows all that it knew, and no event
-    knows one that knows it. Both are taken out; an event that knows more of a process than `limit` goes alone.
+    """Removes events that contradict an event which they know of.
 
-    told: by place in the chain, the smallest component that tells of it.
-    back_out: each place's own number on entry; less where it is taken out.
-    why_out: shape (places, 2), zero on entry: of each contradiction, at the place that shows it, one more than the
-    component, and one more than the place that it is with (0: with `limit`).
-    Only grown components are looked at: what stayed was examined where it came in, and taking events out only makes
-    known less.
+    An event that knows another must know all of that one's past, and must not be known by it. Otherwise both are
+    removed. An event that knows more of a process than `limit` is removed alone. Only components that grew are checked,
+    since the others were checked when they arrived, and removing events only reduces what is known.
+
+    known_from: for each position in the chain, the smallest component that knows of it.
+    back_out: each position's own number on entry. It becomes smaller if the event is removed.
+    why_out: shape (positions, 2), zero on entry. For the event that shows a contradiction: the component plus 1, and
+        the other event's position plus 1, or 0 if it exceeds `limit`.
     """
     for p in range(len(starts) - 1):
         for i in range(starts[p], starts[p + 1]):
             if back_out[i] != i:
                 continue
             row = chain[i]
-            before = kept(back_out, i - 1, starts[p])
+            before = last_kept(back_out, i - 1, starts[p])
             for c in range(offsets[row + 1] - offsets[row]):
                 value = values[offsets[row] + c]
                 if c == p or value <= 0 or (before >= starts[p] and value <= entry(offsets, values, chain[before], c)):
@@ -124,10 +127,10 @@ def contradictions(
                     back_out[i] = i - 1
                     why_out[i, 0] = c + 1
                     break
-                known = kept(back_out, place_of(told, starts[c], starts[c + 1], value), starts[c])
+                known = last_kept(back_out, place_of(known_from, starts[c], starts[c + 1], value), starts[c])
                 if known < starts[c]:
                     continue
-                heard = place_of(told, starts[p], starts[p + 1], entry(offsets, values, chain[known], p))
+                heard = place_of(known_from, starts[p], starts[p + 1], entry(offsets, values, chain[known], p))
                 if heard >= i or not at_most(offsets, values, chain[known], row):
                     back_out[i] = i - 1
                     back_out[known] = known - 1
@@ -137,8 +140,8 @@ def contradictions(
 
 
 @kernel
-def joins(chain: Int64, starts: Int64, told: Int64, offsets: Int64, values: Int64, join_out: Bool) -> int:
-    """Marks the places in the chain whose event knows of more foreign events than the one before; returns how many."""
+def joins(chain: Int64, starts: Int64, known_from: Int64, offsets: Int64, values: Int64, join_out: Bool) -> int:
+    """Marks the events that know more events of other processes than their predecessor does, and counts them."""
     count = 0
     processes = len(starts) - 1
     known = np.empty(processes, np.int64)
@@ -152,7 +155,7 @@ def joins(chain: Int64, starts: Int64, told: Int64, offsets: Int64, values: Int6
                 value = values[offsets[row] + c]
                 if c == p or value <= 0 or (before >= 0 and value <= entry(offsets, values, before, c)):
                     continue
-                place = place_of(told, starts[c], starts[c + 1], value)
+                place = place_of(known_from, starts[c], starts[c + 1], value)
                 if place > known[c]:
                     known[c] = place
                     join_out[i] = True
@@ -165,18 +168,18 @@ def joins(chain: Int64, starts: Int64, told: Int64, offsets: Int64, values: Int6
 def join_rows(
     chain: Int64,
     starts: Int64,
-    told: Int64,
+    known_from: Int64,
     offsets: Int64,
     values: Int64,
     counts: Int64,
     join: Int64,
     rows_out: Int32,
 ) -> None:
-    """How many first events of each foreign process each join surely knows.
+    """Computes how many events of each other process each join certainly knows.
 
-    counts: by place in the chain, how many first events of its process whoever knows of it surely knows.
-    join: places in the chain, ascending. rows_out: shape (joins, processes + 1), zero on entry; the join's own
-    component and the last column are left alone.
+    counts: for each position in the chain, how many events of its process are known to anyone who knows it.
+    join: the joins' positions in the chain, ascending.
+    rows_out: shape (joins, processes + 1), zero on entry. The own component and the last column are left unchanged.
     """
     processes = len(starts) - 1
     p = 0
@@ -186,7 +189,7 @@ def join_rows(
             p += 1
         row = chain[i]
         for c in range(min(processes, offsets[row + 1] - offsets[row])):
-            place = place_of(told, starts[c], starts[c + 1], values[offsets[row] + c])
+            place = place_of(known_from, starts[c], starts[c + 1], values[offsets[row] + c])
             if c != p and place >= starts[c]:
                 rows_out[r, c] = counts[place]
 
@@ -195,10 +198,11 @@ def join_rows(
 def covering(
     vectors: Int32, at: Int32, last_receive: Int32, rows: Int64, starts: Int64, sources_out: Int64, starts_out: Int64
 ) -> int:
-    """The edges that transitive reduction leaves: of the events that a join came to know, those known through no other.
+    """Transitive reduction: keeps an edge from each event that a join learned of directly. Returns their number.
 
-    vectors, at: counts and process of each join; rows, starts: all rows in program order. sources_out: rows of the
-    edges' senders, join after join; starts_out: where each join's begin, shape (joins + 1,). Returns how many.
+    vectors, at: the vector and the process of each join.
+    rows, starts: all rows in program order.
+    sources_out, starts_out: the rows of each join's senders, and where each join begins in them (joins + 1 offsets).
     """
     processes = len(starts) - 1
     grown = np.empty(processes, np.int64)
@@ -237,9 +241,9 @@ def longest_chains(
     starts: Int64,
     vectors_out: Int32,
 ) -> None:
-    """Lamport timestamps of joins into the last column of their vectors.
+    """Writes the Lamport timestamp of each join into the last column of its vector.
 
-    order: the joins in an order that respects happens-before; sources, starts: each join's senders.
+    order: the joins in an order that respects happens-before. sources, starts: each join's senders.
     """
     last = vectors_out.shape[1] - 1
     for k in range(len(order)):

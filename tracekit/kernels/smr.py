@@ -1,4 +1,4 @@
-"""Requests that a replicated machine executes though its state contains them."""
+"""Finds requests that a replicated state machine executes although its state already includes them."""
 
 from __future__ import annotations
 
@@ -12,16 +12,17 @@ Array = NDArray[np.int64]
 
 @kernel
 def executed_again(process: Array, request: Array, index: Array, requests: int, again_out: Array) -> None:
-    """For each execution an earlier one of the same request that the state still contains; -1 where there is none.
+    """For each execution, finds an earlier one of the same request that the state still includes, or -1.
 
-    Events stand process after process, each in program order. request: a number below `requests` for each pair of
-    process and request; -1: the process now has the state after `index`, which contains no execution at a higher one.
-    O(n log n): the resets of a process are kept with rising indices, so that the first one after a moment is the
-    lowest since.
+    Events are sorted by process and program order. A process's resets are kept with ascending indices, so the first one
+    after an event is the lowest since then. O(n log n).
+
+    request: a number below `requests` for each pair of process and request. -1 marks a reset to the state after
+        `index`, which includes no execution at a higher index.
     """
-    lowest = np.full(requests, -1, np.int64)  # the lowest index at which the state's copy of the request was executed
+    lowest = np.full(requests, -1, np.int64)  # The lowest index at which the current state executed each request.
     where = np.full(requests, -1, np.int64)
-    moment = np.full(requests, -1, np.int64)
+    last_event = np.full(requests, -1, np.int64)
     reset_at = np.empty(len(process), np.int64)
     reset_to = np.empty(len(process), np.int64)
     resets = 0
@@ -36,12 +37,12 @@ def executed_again(process: Array, request: Array, index: Array, requests: int, 
             reset_at[resets], reset_to[resets] = i, index[i]
             resets += 1
             continue
-        contained = moment[r] >= 0
+        contained = last_event[r] >= 0
         if contained:
             low, high = 0, resets
             while low < high:
                 middle = (low + high) // 2
-                if reset_at[middle] > moment[r]:
+                if reset_at[middle] > last_event[r]:
                     high = middle
                 else:
                     low = middle + 1
@@ -54,4 +55,4 @@ def executed_again(process: Array, request: Array, index: Array, requests: int, 
         else:
             lowest[r] = index[i]
             where[r] = i
-        moment[r] = i
+        last_event[r] = i

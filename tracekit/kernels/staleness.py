@@ -1,4 +1,4 @@
-"""How many writes certainly lie between what a read returned and the read."""
+"""Counts the writes that certainly lie between a read and the write that it returned."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ Groups = NDArray[np.int32]
 
 
 @kernel
-def first_after(begins: Array, moment: Array, wanted: Groups, when: Array, strictly: bool, place_out: Array) -> None:
-    """For each query the first place of its group whose moment is after `when`, else where the group ends.
+def first_after(begins: Array, time: Array, wanted: Groups, when: Array, strictly: bool, place_out: Array) -> None:
+    """For each query, finds the first position in its group with a time after `when`, or the group's end.
 
-    begins: where each group begins, and one more. moment: ascending in each group. strictly: false counts those at the
-    same moment as after it. O(queries log n).
+    begins: where each group begins, followed by the end. time: ascending within each group.
+    strictly: if false, an equal time also counts as after. O(queries log n).
     """
     for q in range(len(wanted)):
         low, high = begins[wanted[q]], begins[wanted[q] + 1]
         while low < high:
             middle = (low + high) // 2
-            if moment[middle] > when[q] or (not strictly and moment[middle] == when[q]):
+            if time[middle] > when[q] or (not strictly and time[middle] == when[q]):
                 high = middle
             else:
                 low = middle + 1
@@ -31,17 +31,19 @@ def first_after(begins: Array, moment: Array, wanted: Groups, when: Array, stric
 
 @kernel
 def versions_between(
-    done: Array, rank: Array, moment: Array, first: Array, last: Array, count_out: Array, writes: int
+    done: Array, rank: Array, time: Array, first: Array, last: Array, count_out: Array, writes: int
 ) -> None:
-    """For each query the writes with ranks first..last-1 that were done before its moment. O((writes + queries) log n).
+    """For each query, counts the writes with ranks first..last-1 that were done before its time.
 
-    done: ascending, when each write was done; rank: its place by key, then start. moment: ascending, of the queries.
-    Counts by a tree of partial sums (Fenwick 1994).
+    It uses a Fenwick tree (Fenwick 1994), and takes O((writes + queries) log n).
+
+    done, rank: when each write was done, ascending, and its position when sorted by key and start.
+    time: the queries' times, ascending.
     """
     tree = np.zeros(writes + 1, np.int64)
     taken = 0
-    for q in range(len(moment)):
-        while taken < len(done) and done[taken] < moment[q]:
+    for q in range(len(time)):
+        while taken < len(done) and done[taken] < time[q]:
             i = rank[taken] + 1
             while i <= writes:
                 tree[i] += 1

@@ -1,8 +1,8 @@
-"""Writes that a transaction has seen, of keys that it read from somebody else (Møldrup & Pavlogiannis 2025, AWDIT).
+"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup & Pavlogiannis 2025, AWDIT).
 
-`reads` has the columns KEY, WRITER and STEP, sorted by transaction and key: those of transaction t are
-``first_read[t]:first_read[t + 1]``. Results are pairs (write, read). The kernels return how many there are, and fill in
-as many as have room.
+`reads` has the columns KEY, WRITER and STEP, sorted by transaction and key. The reads of transaction t are
+``first_read[t]:first_read[t + 1]``. Results are (write, read) pairs. The kernels return their total number, and write
+as many as fit.
 """
 
 from __future__ import annotations
@@ -21,11 +21,13 @@ KEY, WRITER, STEP = 0, 1, 2
 def seen_directly(
     seen: Array, reads: Array, first_read: Array, keys: Array, first_write: Array, pairs_out: Array
 ) -> int:
-    """seen: rows (reader, writer, the step after which it has seen it); keys: of writes, laid out as reads are.
+    """Finds the pairs for transactions that a reader saw directly. O(n^1.5 log n).
 
-    The two sorted lists of keys are intersected by leaps, so that the shorter one decides the cost: O(n^1.5 log n).
+    The two sorted lists of keys are intersected by binary search, so the shorter one determines the cost.
+
+    seen: rows of (reader, writer, the step after which it counts as seen). keys: the written keys, laid out like reads.
     """
-    found = 0
+    pairs = 0
     for row in range(len(seen)):
         reader, writer, since = seen[row, 0], seen[row, 1], seen[row, 2]
         read, read_end = first_read[reader], first_read[reader + 1]
@@ -37,18 +39,18 @@ def seen_directly(
                 write += np.searchsorted(keys[write:write_end], reads[read, KEY])
             else:
                 if reads[read, WRITER] != writer and reads[read, STEP] > since:
-                    if found < len(pairs_out):
-                        pairs_out[found, 0], pairs_out[found, 1] = write, read
-                    found += 1
+                    if pairs < len(pairs_out):
+                        pairs_out[pairs, 0], pairs_out[pairs, 1] = write, read
+                    pairs += 1
                 read += 1
-    return found
+    return pairs
 
 
 @kernel
 def session_clock(first: Array, head: Array, order: Array, turn: Array, clock_out: Array) -> None:
-    """One component of all vector clocks: the last turn of one session that precedes each node; 0: none. O(n + e).
+    """Computes one component of all vector clocks: the last position in one session that precedes each node, or 0.
 
-    first, head, order: see `graphs`. turn: counts the nodes of the session from 1; 0 for others.
+    first, head, order: see `graphs`. turn: the position of the session's nodes from 1, and 0 for others. O(n + e).
     """
     clock_out[:] = 0
     for node in order:
@@ -62,11 +64,12 @@ def session_clock(first: Array, head: Array, order: Array, turn: Array, clock_ou
 def seen_in_session(
     reads: Array, first_read: Array, clock: Array, turn: Array, turns: Array, first_turn: Array, pairs_out: Array
 ) -> int:
-    """For each read the last write of its key in one session that precedes the reader, and not the writer already.
+    """For each read, finds one session's last write of its key that precedes the reader but not the writer.
 
-    turns: of the session's writes, ascending for each key: ``turns[first_turn[key]:first_turn[key + 1]]``. O(n log n).
+    turns: the positions of the session's writes, ascending within ``turns[first_turn[key]:first_turn[key + 1]]``. O(n
+        log n).
     """
-    found = 0
+    pairs = 0
     for reader in range(len(first_read) - 1):
         for read in range(first_read[reader], first_read[reader + 1]):
             key, writer = reads[read, KEY], reads[read, WRITER]
@@ -75,7 +78,7 @@ def seen_in_session(
                 mine = turns[first_turn[key] : first_turn[key + 1]]
                 last = np.searchsorted(mine, clock[reader] + 1) - 1
                 if last >= 0 and mine[last] > known:
-                    if found < len(pairs_out):
-                        pairs_out[found, 0], pairs_out[found, 1] = first_turn[key] + last, read
-                    found += 1
-    return found
+                    if pairs < len(pairs_out):
+                        pairs_out[pairs, 0], pairs_out[pairs, 1] = first_turn[key] + last, read
+                    pairs += 1
+    return pairs

@@ -1,4 +1,4 @@
-"""The records of a ZooKeeper transaction log: checksum (8 bytes), length (4), transaction, the letter B. Big-endian."""
+"""Reads a ZooKeeper transaction log. A record is a big-endian checksum (8 bytes), length (4), transaction and "B"."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from tracekit.kernels.engine import kernel
 Array = Any
 
 FRAME, HEADER, END_OF_RECORD = 12, 32, 0x42
-"""Bytes before a transaction; bytes of its header: session (8), cxid (4), zxid (8), time (8), type (4)."""
+"""The bytes before a transaction, and those of its header: session (8), cxid (4), zxid (8), time (8), type (4)."""
 TREE_DIGEST, TREE_DIGEST_VERSION = 12, 2
 CLOSE_SESSION = 2**32 - 11
 
 
 @kernel
 def uint32(data: Array, at: int) -> int:
-    """The four bytes at an offset."""
+    """The big-endian 32-bit number at an offset."""
     return ((int(data[at]) * 256 + int(data[at + 1])) * 256 + int(data[at + 2])) * 256 + int(data[at + 3])
 
 
 @kernel
 def adler32(data: Array, start: int, end: int) -> int:
-    """RFC 1950, 8.2. The sums of a block fit 64 bits, so one division a block is enough."""
+    """Adler-32 (RFC 1950, 8.2). A block's sums fit in 64 bits, so one reduction per block is enough."""
     low, high = 1, 0
     for block in range(start, end, 1 << 20):
         for at in range(block, min(block + (1 << 20), end)):
@@ -34,10 +34,10 @@ def adler32(data: Array, start: int, end: int) -> int:
 
 @kernel
 def digest(data: Array, start: int, end: int) -> int:
-    """A hash of 40 bits, without what only servers from 3.6 on keep: the tree's digest, a closed session's znodes."""
+    """A 40-bit hash that ignores what only servers from 3.6 on log: the tree digest and a closed session's znodes."""
     if uint32(data, start + HEADER - 4) == CLOSE_SESSION:
         end = start + HEADER
-    # Again and again: a transaction that itself ends like a digest must hash alike with and without one.
+    # Repeat, so that a transaction whose own end looks like a digest hashes the same with and without one.
     while end - TREE_DIGEST >= start + HEADER and uint32(data, end - TREE_DIGEST) == TREE_DIGEST_VERSION:
         end -= TREE_DIGEST
     value = 1
@@ -48,13 +48,13 @@ def digest(data: Array, start: int, end: int) -> int:
 
 @kernel
 def records(data: Array, offsets: Array, digests: Array) -> int:
-    """Walks from ``offsets[0]`` to the first record that is not whole; how many there are. O(bytes).
+    """Reads records from ``offsets[0]`` up to the first incomplete one, and returns their number. O(bytes).
 
     Parameters
     ----------
-    data: uint8, the file.
-    offsets: int64, out: where each record begins, and then where the last one ends.
-    digests: int64, out: see `digest`; -1 where the checksum is wrong.
+    data: uint8: the file.
+    offsets: int64, output: where each record begins, followed by the end of the last.
+    digests: int64, output: see `digest`; -1 if the checksum is wrong.
     """
     count, at = 0, int(offsets[0])
     while at + FRAME <= len(data):

@@ -1,8 +1,8 @@
-"""Kernels as machine code: `compiler` makes it with numba, once; `loader` runs it without.
+"""Kernels as machine code. `compiler` builds it once with numba, and `loader` runs it without numba.
 
-``tracekit.kernels.compiled.order`` is the file ``kernels/order.py`` imported under another name; `kernel` sees the
-name and hands its functions to numba. So a kernel may call helpers of its own file, or of a sibling by a relative
-import, in both forms. Only the compiler imports them so.
+``tracekit.kernels.compiled.order`` is the file ``kernels/order.py`` imported under another name. The decorator `kernel`
+recognizes that name and hands the functions to numba. So in both forms, a kernel can call helpers in its own file or,
+by a relative import, in a sibling. Only the compiler imports kernels this way.
 """
 
 from pathlib import Path

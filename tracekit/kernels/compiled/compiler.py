@@ -1,4 +1,4 @@
-"""From a kernel to an object file, by numba. Importing and starting numba takes 0.4 s, so only this file does."""
+"""Compiles a kernel to an object file. Starting numba takes 0.4 s, so only this file imports it."""
 
 from __future__ import annotations
 
@@ -14,25 +14,26 @@ import llvmlite.binding as llvm
 import numba
 import numpy as np
 
-from tracekit.kernels.compiled.loader import ALIGNED, CONTIGUOUS, ENTRY, Types, parameters, resolve, target, viewed
+from tracekit.kernels.compiled.loader import ALIGNED, CONTIGUOUS, ENTRY, Types, as_array, parameters, resolve, target
 
 LLVM_TYPES = {ctypes.c_void_p: "ptr", ctypes.c_int64: "i64", ctypes.c_bool: "i8"}
 
 
 def jit(function: Callable[..., Any]) -> Any:
-    """A kernel that only machine code may call. Without an entry for Python it compiles twice as fast."""
+    """Wraps a kernel so that only machine code can call it. Without a Python entry point, it compiles twice as fast."""
     compiled = numba.njit(error_model="numpy", no_cpython_wrapper=True, no_cfunc_wrapper=True)(function)
     if not numba.config.DISABLE_JIT:
         template = compiled.get_call_template
-        # A constant argument is a number like others; numba would compile a kernel, and all it calls, for each.
+        # Treat constants as ordinary numbers. Otherwise numba compiles a kernel and its callees once per constant.
         compiled.get_call_template = lambda args, kws: template([numba.types.unliteral(a) for a in args], kws)
     return compiled
 
 
 def machine_code(function: FunctionType, types: Types) -> bytes:
-    """A line of JSON (what the kernel returns, and the symbols it needs) and an object file for this processor.
+    """A JSON line with the kernel's return type and required symbols, followed by an object file for this CPU.
 
-    Empty if this numba calls functions in another way than the loader does, or needs symbols that the loader lacks.
+    It is empty if this numba's calling convention differs from the loader's, or if it needs symbols that the loader
+    lacks.
     """
     if numba.config.DISABLE_JIT:
         return b""
@@ -53,13 +54,13 @@ def machine_code(function: FunctionType, types: Types) -> bytes:
 
 
 def through_numba(function: FunctionType) -> Callable[..., Any]:
-    """The kernel with numba's own entry for Python, where `machine_code` gave nothing. It compiles in every run."""
+    """The fallback if `machine_code` fails: the kernel with numba's own entry point, compiled again in every run."""
     if numba.config.DISABLE_JIT:
         return function
     why = f"with numba {numba.__version__} the kernel {function.__name__} is compiled in every run; please report it"
     warnings.warn(why, RuntimeWarning, stacklevel=1)
     compiled = numba.njit(error_model="numpy", nogil=True)(_twin(function).py_func)
-    return lambda *arguments: compiled(*map(viewed, arguments))
+    return lambda *arguments: compiled(*map(as_array, arguments))
 
 
 def _twin(function: FunctionType) -> Any:

@@ -1,7 +1,7 @@
-"""Runs the object file of a kernel, without importing numba.
+"""Runs the object file of a kernel without importing numba.
 
-numba compiles a function to ``int32 f(result *, exception **, arguments...)``, where an array stands for its owner,
-its parent, size, item size, data, shape and strides. The compiler compares every kernel with `parameters`.
+numba compiles a function to ``int32 f(result *, exception **, arguments...)``. An array is passed as its owner, parent,
+size, item size, data, shape and strides. The compiler checks every kernel against `parameters`.
 """
 
 from __future__ import annotations
@@ -31,26 +31,27 @@ RETURNED, RETURNED_NONE = 0, -2
 POINTER, INTEGER = ctypes.c_void_p, ctypes.c_int64
 FLAGS, BYTES = (bool, np.bool_), (bytes, bytearray, memoryview)
 CONTIGUOUS, ALIGNED = 0x1, 0x100
-"""NumPy's flags of an array."""
+"""NumPy's array flags."""
 
 Types = tuple[tuple[Any, ...], ...]
-"""For each argument ``("int64",)``, ``("bool",)``, or an array's dtype, dimensions and flags."""
+"""For each argument: ``("int64",)``, ``("bool",)``, or an array's dtype, dimensions and flags."""
 
 
 def signature(arguments: Iterable[Any]) -> Types:
-    """The types for which a call is compiled.
+    """The argument types for which a call is compiled.
 
-    Integers of all widths are one type, and so are bytes and arrays, writable or not: each type is a compilation.
+    Every distinct signature costs a compilation, so all integer widths count as one type. So do bytes and byte arrays,
+    whether writable or not.
     """
     return tuple([
         (value.dtype, value.ndim, value.flags.num & (CONTIGUOUS | ALIGNED)) if isinstance(value, np.ndarray)
         else ("bool",) if isinstance(value, FLAGS) else ("int64",)
-        for value in map(viewed, arguments)
+        for value in map(as_array, arguments)
     ])  # fmt: skip
 
 
-def viewed(argument: Any) -> Any:
-    """Bytes as an array. Callers prefer bytes, over which the interpreter is several times faster."""
+def as_array(argument: Any) -> Any:
+    """Views bytes as an array. Callers prefer bytes, which the interpreter indexes several times faster."""
     return np.asarray(memoryview(argument)) if isinstance(argument, BYTES) else argument
 
 
@@ -64,14 +65,14 @@ def parameters(types: Types) -> Iterator[Any]:
             yield ctypes.c_bool if kind == "bool" else INTEGER
 
 
-def _flattened(arguments: Iterable[Any]) -> Iterator[Any]:
-    for value in map(viewed, arguments):
-        if isinstance(value, np.ndarray):  # without an owner: the caller keeps it alive
+def _flatten(arguments: Iterable[Any]) -> Iterator[Any]:
+    for value in map(as_array, arguments):
+        if isinstance(value, np.ndarray):  # No owner is needed, because the caller keeps the array alive.
             yield from (None, None, value.size, value.itemsize, value.ctypes.data, *value.shape, *value.strides)
         elif isinstance(value, np.bool_) or -(2**63) <= operator.index(value) < 2**63:
             yield int(value)
         else:
-            raise OverflowError(f"{value} does not fit into 64 bits")  # ctypes would cut it silently
+            raise OverflowError(f"{value} does not fit into 64 bits")  # ctypes would silently truncate it.
 
 
 class _Raised(ctypes.Structure):
@@ -79,13 +80,14 @@ class _Raised(ctypes.Structure):
 
 
 class MachineCode:
-    """A compiled kernel, to be called with arguments of its types. Raises what the kernel raises: MemoryError."""
+    """A compiled kernel for one signature. A call can raise MemoryError."""
 
     def __init__(self, types: Types, code: bytes) -> None:
         line, _, object_file = code.partition(b"\n")
         header = json.loads(line)
         self._returns = np.dtype(header["returns"], align=True) if header["returns"] else None
-        self._engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), target())  # it owns the code's memory
+        # The engine owns the memory of the code.
+        self._engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), target())
         for name in header["needs"]:
             llvm.add_symbol(name, resolve(name))
         self._engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
@@ -97,31 +99,31 @@ class MachineCode:
     def __call__(self, *arguments: Any) -> Any:
         result = np.zeros((), np.intp if self._returns is None else self._returns)
         raised = ctypes.POINTER(_Raised)()
-        status = self._entry(POINTER(result.ctypes.data), ctypes.byref(raised), *self._converted(arguments))
+        status = self._entry(POINTER(result.ctypes.data), ctypes.byref(raised), *self._convert(arguments))
         if status not in (RETURNED, RETURNED_NONE):
             error, texts, _ = pickle.loads(ctypes.string_at(raised[0].pickled, raised[0].size))
             raise error(*texts or ())
         return None if self._returns is None else result.item()
 
-    def _converted(self, arguments: tuple[Any, ...]) -> list[Any]:
-        """A search returns for every transition that it misses, and goes on with the same arrays: these are kept."""
+    def _convert(self, arguments: tuple[Any, ...]) -> list[Any]:
+        """Converts the arguments for C, and caches them because a search resumes many times with the same arrays."""
         arrays, values = self._last
         if arrays and all(array() is argument for array, argument in zip(arrays, arguments, strict=True)):
             return values
-        values = list(map(operator.call, self._parameters[2:], _flattened(arguments)))
+        values = list(map(operator.call, self._parameters[2:], _flatten(arguments)))
         if all(isinstance(argument, np.ndarray) for argument in arguments):
             self._last = list(map(weakref.ref, arguments)), values
         return values
 
 
 def cache_name(function: FunctionType, types: Types) -> str:
-    """A file name that depends on all but the sources: types, processor, compiler and its settings."""
+    """A file name that covers everything but the sources: the types, the CPU, the compiler and its settings."""
     key = hashlib.sha256(repr((function.__module__, types, _processor(), _compiler())).encode())
     return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
 
 
 def target() -> Any:
-    """LLVM's description of this machine, with the settings of numba. Each engine needs its own."""
+    """LLVM's target machine with numba's settings. Each engine needs its own."""
     llvm.initialize_native_target()
     llvm.initialize_native_asmprinter()
     triple, cpu, features = _processor()
@@ -133,7 +135,7 @@ def target() -> Any:
 def _processor() -> tuple[str, str, str]:
     try:
         features = llvm.get_host_cpu_features().flatten()
-    except RuntimeError:  # LLVM cannot tell on every system
+    except RuntimeError:  # LLVM cannot detect them on every system.
         features = ""
     return llvm.get_process_triple(), llvm.get_host_cpu_name(), features
 
@@ -146,18 +148,19 @@ def _compiler() -> tuple[object, ...]:
 
 
 def resolve(symbol: str) -> int:
-    """The address of a function of numba's allocator, which is all that kernels call; 0 if there is none."""
+    """The address of one of numba's allocator functions, or 0. Kernels call no other external function."""
     return _allocator().get(symbol.removeprefix("NRT_"), 0)
 
 
 @cache
 def _allocator() -> dict[str, int]:
-    """numba's allocator is a small extension module, which can be loaded without its package."""
-    module = sys.modules.get("numba.core.runtime._nrt_python")  # to load it again would reset it
+    """Loads numba's allocator, a small extension module, without the rest of its package."""
+    module = sys.modules.get("numba.core.runtime._nrt_python")  # Loading it again would reset it.
     spec = PathFinder.find_spec("_nrt_python", [str(_numba_folder() / "core" / "runtime")])
     if module is None and spec is not None:
         module = module_from_spec(spec)
-        getattr(module, "memsys_use_cpython_allocator", bool)()  # as numba will, if it starts while a kernel runs
+        # numba does the same, and it may start while a kernel runs.
+        getattr(module, "memsys_use_cpython_allocator", bool)()
     return getattr(module, "c_helpers", {})
 
 

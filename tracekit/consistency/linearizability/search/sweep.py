@@ -300,7 +300,7 @@ class Sweep:
         if 2 * self.configs.nbytes > self.room:
             return False
         larger = np.zeros((2, 2 * self.configs.shape[1], self.configs.shape[2]), np.int64)
-        run.place_anew(self.progress, self.configs, larger)
+        run.move_sets(self.progress, self.configs, larger)
         self.configs = larger
         return True
 
