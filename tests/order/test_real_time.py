@@ -167,3 +167,30 @@ def test_durability(reader: str, expected: Verdict) -> None:
     adds = [*call("ahead", 1000, "add", "1"), *PROOF, *call("behind", 30, "add", "2")]
     read = call(reader, 1070, "read", result="[1]", **{"final?": True})
     assert judge("consistency.durability", [*adds, *read]).verdict is expected
+
+
+def run_with_wrong_clocks(rng: random.Random, model: str) -> list[Event]:
+    """A correct object whose clients call it in turn. Their clocks are far apart, and a message proves it."""
+    offset, state = {"ahead": 1000, "behind": 0, "third": rng.choice([0, 500, 2000])}, list[int]()
+    events = [*PROOF]
+    for number in range(2, 14):
+        client, at, value = rng.choice(list(offset)), 20 * number, rng.choice([number, number, 1])
+        if rng.random() < 0.5:
+            state.append(value)
+            events += call(client, at + offset[client], "write" if model == "register" else "enqueue", value)
+        elif model == "register":
+            events += call(client, at + offset[client], "read", result=state[-1] if state else None)
+        else:
+            events += call(client, at + offset[client], "dequeue", result=state.pop(0) if state else None)
+        peer = rng.choice([name for name in offset if name != client])
+        if rng.random() < 0.5:
+            events += message(number, client, at + 6 + offset[client], peer, at + 7 + offset[peer])
+    return events
+
+
+@pytest.mark.parametrize("model", ["register", "queue"])
+def test_a_correct_run_is_never_violated_by_wrong_clocks(model: str) -> None:
+    for seed in range(40):
+        events = run_with_wrong_clocks(random.Random(seed), model)
+        if {"ahead", "behind"} <= {event["process"] for event in events if "f" in event}:
+            assert judge("consistency.linearizable", events, model=model).verdict is Verdict.UNKNOWN, seed
