@@ -14,7 +14,7 @@ from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.reading import read_trace
-from tracekit.isolation.levels import on_request
+from tracekit.isolation.checks import on_request
 from tracekit.registry import check_names, checks_about, monitor_checks, select_checks
 from tracekit.results import CheckResult, Result, TraceSummary, Verdict
 from tracekit.rules.check import Check

@@ -51,7 +51,7 @@ def find_check(name: str) -> Check | None:
 
 @cache
 def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
-    for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.levels"):
+    for name in ("tracekit.checks", "tracekit.consistency", "tracekit.isolation.checks"):
         _import_all(name, skipped)
     # Leave out skipped checks even if they were imported, so that an analysis does not depend on earlier ones.
     own = {name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)}

@@ -1,6 +1,6 @@
 """Checks of transaction isolation levels. Read the files in this order:
 
-1. `levels` defines the checks, and `verdicts` picks the method for each.
+1. `levels` defines the levels, `checks` registers them, and `verdicts` picks the method for each.
 2. `transactions` holds the recorded micro-operations, or *steps*, as columns. `rewriting` and `scans` reduce the
    other kinds to reads and writes, and `initial` infers what the store held at first.
 3. `versions` says which write each read saw. `registers`, `lists` and `counters` infer that, as `relations`.

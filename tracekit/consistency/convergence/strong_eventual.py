@@ -112,8 +112,9 @@ def strong_eventual(replicas: Replicas) -> Finding:
     alone = Statement(
         Why.NOTHING_EXAMINED, "no two of the recorded states had the same updates delivered, so nothing was compared"
     )
+    why = Statement(Why.EVENTS_MISSING, "its digest, or an update that was delivered before, is not recorded")
     return one(
         "digest", per=("delivered",), of=replicas.states, describe=describe, examined=compared,
-        undecided=replicas.unclear, why="its digest, or an update that was delivered before, is not recorded",
+        undecided=replicas.unclear, why=why,
         reasons=() if compared or len(replicas.unclear) else (alone,), facts={"deliveries": len(replicas.deliveries)},
     )  # fmt: skip

@@ -1,0 +1,81 @@
+"""Registers the checks `isolation.*`. The code in `verdicts` is imported only if there are transactions."""
+
+from __future__ import annotations
+
+from collections.abc import Set
+from dataclasses import replace
+
+from tracekit.base.statements import Statement, Why
+from tracekit.consistency.doubts import client_check
+from tracekit.consistency.history import GIVE_SKEW, history_of, transactional
+from tracekit.consistency.ladder import FAMILIES, in_turn
+from tracekit.execution import Execution, Options
+from tracekit.isolation.levels import LEVELS, Level
+from tracekit.registry import checks
+from tracekit.results import CheckResult
+from tracekit.rules.check import Check
+
+
+def without_real_time(execution: Execution) -> Statement | None:
+    """Why nobody can tell which transactions ended before others began; None if one can."""
+    real_time = execution.operations.real_time
+    if not (execution.operations.invoke >= 0).any():
+        return Statement(Why.ORDER_UNKNOWN, "no invocation is recorded, so nothing says when a transaction began")
+    if real_time.skew_ns is not None:
+        return None
+    why = real_time.description if real_time.refuted else "the clients' clocks differ without a bound"
+    return Statement(Why.CLOCKS_DIFFER, why)
+
+
+COUNTERPARTS = {
+    "consistency.linearizable": "strict-serializable",
+    "consistency.sequential": "strong-session-serializable",
+}
+"""The isolation levels that correspond to models of single operations. For the others, causal is closest."""
+
+
+def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
+    """The checks to run if none of the requested ones applies by itself.
+
+    An isolation level can judge plain operations as one-step transactions. A consistency model cannot judge
+    transactions, so it suggests a level instead.
+    """
+    names = in_turn(name for name in asked if name.partition(".")[0] in FAMILIES)
+    if not names or not len(execution.operations):
+        return {}
+    if not transactional(execution):
+        registers = execution.derive(history_of).model.make is None
+        return {name: checks()[name] for name in names if registers and name.startswith("isolation.")}
+    name = next((name for name in COUNTERPARTS if name in names), names[0])
+    advice = CheckResult(
+        reasons=(Statement(Why.UNSUPPORTED, "it judges single operations, and this history has transactions"),),
+        tried=(f"--expect {COUNTERPARTS.get(name, 'causal')}, the nearest isolation level",),
+    )
+    return {name: replace(checks()[name], run=lambda execution, options: advice)}
+
+
+def _register(level: Level) -> None:
+    def by_default(execution: Execution) -> bool:
+        # Clocks that turn out to be wrong must not lower the bar: the run would pass without anybody noticing.
+        timed = without_real_time(execution) is None or execution.operations.real_time.refuted
+        return level.name == ("strict-serializable" if timed else "serializable")
+
+    @client_check(f"isolation.{level.name}", transactional, measured=True, declared=by_default)
+    def check(execution: Execution, options: Options) -> CheckResult:
+        from tracekit.isolation.verdicts import judge
+
+        why = without_real_time(execution) if level.real_time else None
+        if why is None:
+            return judge(execution, level, options)
+        if why.code is Why.CLOCKS_DIFFER:
+            # What violates the level without real time violates it with any clocks.
+            untimed = judge(execution, replace(level, real_time=False), options)
+            if untimed.violations_total:
+                return untimed
+        about_clocks = (GIVE_SKEW,) if execution.operations.real_time.refuted else ()
+        tried = (*about_clocks, "--expect strong-session-serializable: the order of each client")
+        return CheckResult(reasons=(why,), tried=tried)
+
+
+for _level in LEVELS.values():
+    _register(_level)
