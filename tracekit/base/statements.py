@@ -87,6 +87,8 @@ class Link(Code):
     """They belong to one process or session."""
     MESSAGE = "message"
     """One or more messages lead from the first to the second."""
+    HAPPENS_BEFORE = "happens-before"
+    """The first happens before the second, by vector clocks or by a longer path."""
     READS_FROM = "reads-from"
     """The second read what the first wrote."""
     REAL_TIME = "real-time"

@@ -38,7 +38,8 @@ if TYPE_CHECKING:
     import networkx as nx
 
 SAME_PROCESS = Statement(Link.PROGRAM_ORDER, "same process")
-CAUSAL = "causal (vector clock)"
+HAPPENS_BEFORE = Statement(Link.HAPPENS_BEFORE, "happens before")
+CAUSAL = Statement(Link.HAPPENS_BEFORE, "causal (vector clock)")
 """The reason for an edge that was recovered from vector clocks."""
 MAX_HELD_COMPONENTS = 1 << 28
 """The most vector components that are held at once if only some are needed (1 GiB)."""
@@ -387,7 +388,7 @@ class HappensBefore:
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
-            return SAME_PROCESS if self.trace.process[first] == self.trace.process[second] else "happens before"
+            return SAME_PROCESS if self.trace.process[first] == self.trace.process[second] else HAPPENS_BEFORE
         if bool(self.precedes(second, first)):
             return "after"
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"
