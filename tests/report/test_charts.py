@@ -30,7 +30,7 @@ def test_of_many_operations_the_slowest_of_each_moment_are_shown() -> None:
         script.event("c", "invoke", None, op=op, f="read")
         script.event("c", "ok", None, 40 if op == 777 else 1, op=op, f="read", value=1)
     shown = points(charts.latency(Execution(script.builder.build())))
-    assert charts.MOST * 0.98 <= len(shown) <= charts.MOST
+    assert charts.MAX_POINTS * 0.98 <= len(shown) <= charts.MAX_POINTS
     assert shown["c:1554"] == max(shown.values()) == 0.04
 
 

@@ -144,8 +144,8 @@ def test_fault_spans() -> None:
 
 def test_what_does_not_fit_is_left_out_and_named() -> None:
     _result, execution = quiet(300)
-    whole = Columns(execution).packed([], 10**9)
-    small = Columns(execution).packed([], 6_000)
+    whole = Columns(execution).pack([], 10**9)
+    small = Columns(execution).pack([], 6_000)
     assert whole["omitted"] == []
     assert small["count"] == whole["count"] == len(execution.trace)
     assert small["omitted"]
@@ -191,7 +191,7 @@ def test_a_leader_that_restarts_leads_no_more() -> None:
 
 
 def test_a_fault_whose_end_is_left_out_does_not_last_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tracekit.report.html.bands.MOST_FAULTS", 3)
+    monkeypatch.setattr("tracekit.report.html.bands.MAX_FAULTS", 3)
     script = Script(("n1",))
     for kind in ("crash", "restart") * 2:
         script.event("n1", kind)

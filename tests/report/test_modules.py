@@ -17,7 +17,7 @@ from tracekit.execution import Execution
 from tracekit.report.html.bands import phases
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.part import part_of
-from tracekit.report.html.scripts import joined
+from tracekit.report.html.scripts import bundle
 from tracekit.trace.schema import Kind
 
 RUNS = 30
@@ -60,14 +60,14 @@ def drawn() -> list[Execution]:
 def answers(shared_tab: Tab) -> list[tuple[Execution, Columns, Any]]:
     runs = [(run, Columns(run)) for run in drawn()]
     asked = [
-        {"packed": c.packed([], 10**7), "processes": list(run.trace.processes), "phases": phases(c)} for run, c in runs
+        {"packed": c.pack([], 10**7), "processes": list(run.trace.processes), "phases": phases(c)} for run, c in runs
     ]
     return [(run, c, answer) for (run, c), answer in zip(runs, computed(shared_tab, ASK, asked), strict=True)]
 
 
 def computed(tab: Tab, function: str, argument: Any) -> Any:
     """What a function returns that has the page's modules. As text: playwright is slow with many small values."""
-    modules = joined("cut", "search", "axis", "layout", "story")
+    modules = bundle("cut", "search", "axis", "layout", "story")
     script = f"async (text) => {{ {modules}\nreturn JSON.stringify(await ({function})(JSON.parse(text))); }}"
     return json.loads(tab.page.evaluate(script, json.dumps(argument)))
 
@@ -75,7 +75,7 @@ def computed(tab: Tab, function: str, argument: Any) -> Any:
 def of_events(tab: Tab, columns: Columns, expression: str) -> Any:
     """The value of an expression about `events`."""
     opened = "const events = await modules.events.Events.open(...run); await events.read();"
-    run = [columns.packed([], 10**7), columns.trace.processes]
+    run = [columns.pack([], 10**7), columns.trace.processes]
     return computed(tab, f"async (run) => {{ {opened} return {expression}; }}", run)
 
 
@@ -180,7 +180,7 @@ def test_motifs_are_found_by_their_shape(tab: Tab) -> None:
 def test_lanes_are_ordered_hidden_and_grouped(tab: Tab) -> None:
     wishes = {"": "0 1 2 3", "n2 *": "1 0 2 3", "-n*": "2 3", "[c*] n1": "2,3 0", "c(": "3", "n.": ""}
     arrange = """(wishes) => wishes.map((wish) =>
-      modules.layout.arranged(wish, ["n1", "n2", "c1", "c("], [0, 1, 2, 3]).map((row) => row.members).join(" "))"""
+      modules.layout.arrangeLanes(wish, ["n1", "n2", "c1", "c("], [0, 1, 2, 3]).map((row) => row.members).join(" "))"""
     assert computed(tab, arrange, list(wishes)) == list(wishes.values())
 
 

@@ -127,10 +127,19 @@ class Statement(str):
         """The same statement in another sentence, usually one that quotes this one."""
         return Statement(self.code, sentence, **self.facts)
 
+    def after_finding(self, summary: str) -> Statement:
+        """This doubt, preceded by the suspected violation that it is about. The fact ``caveat`` keeps it alone."""
+        return Statement(self.code, f"{summary} {self}", **{**self.facts, "caveat": str(self)})
+
 
 def code_of(statement: str) -> str:
     """The code of a statement, or `OTHER` for a plain string."""
     return statement.code if isinstance(statement, Statement) else OTHER
+
+
+def facts_of(statement: str) -> Mapping[str, Any]:
+    """The facts of a statement. A plain string has none."""
+    return statement.facts if isinstance(statement, Statement) else {}
 
 
 def has_code(statements: Iterable[str], code: Code) -> bool:

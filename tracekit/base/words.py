@@ -42,6 +42,13 @@ def plural(unit: str) -> str:
     return f"{unit}es" if unit.endswith(("s", "x", "ch")) else f"{unit}s"
 
 
+def singular(units: str) -> str:
+    """The inverse of `plural`, for the units that results give in the plural."""
+    if units.endswith("ies"):
+        return f"{units[:-3]}y"
+    return units.removesuffix("es" if units.endswith(("sses", "xes", "ches")) else "s")
+
+
 def count(number: int, unit: str) -> str:
     """``1 commit``, ``3 commits``, ``2,000 log entries``; unit: the singular."""
     return f"{number:,} {unit if number == 1 else plural(unit)}"

@@ -163,7 +163,7 @@ def _weigh(execution: Execution, options: Options, result: CheckResult, judge: C
         why = listed([what for what, _ in doubts.missing])
         shown = result.violations[0].summary if result.violations else "It is violated as recorded."
         facts = {name: fact for name, fact in result.facts.items() if name != "violated_keys"}
-        excuse = doubts.missing[0][0].reworded(f"{shown} But {why}, which may explain it.")
+        excuse = doubts.missing[0][0].reworded(f"But {why}, which may explain it.").after_finding(shown)
         reasons = (*result.reasons, excuse, *doubts.reasons)
         tried = (*result.tried, COMPLETE) if execution.derive(Gaps).cut_file else result.tried
         return replace(

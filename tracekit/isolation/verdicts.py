@@ -64,10 +64,9 @@ def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:
         return replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES)) if kept else result
     if not unreadable:
         return result
-    why = f"{result.violations[0].summary} But the steps of some transactions are not known, which may explain it."
-    return replace(
-        only(result, []), reasons=(Statement(Why.FIELD_MISSING, why), *txns.reasons), suspected=result.violations[:1]
-    )
+    why = Statement(Why.FIELD_MISSING, "But the steps of some transactions are not known, which may explain it.")
+    reasons = (why.after_finding(result.violations[0].summary), *txns.reasons)
+    return replace(only(result, []), reasons=reasons, suspected=result.violations[:1])
 
 
 def _constrained_reads(versions: Versions, level: Level) -> Reads:

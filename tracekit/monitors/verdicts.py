@@ -53,7 +53,7 @@ class Findings:
                 self.note(violations=[describe()])
         elif not self.result.suspected:
             violation = describe()
-            why = self.missing.reworded(f"{violation.summary} But {self.missing}, which may explain it.")
+            why = self.missing.reworded(f"But {self.missing}, which may explain it.").after_finding(violation.summary)
             self.note(suspected=[violation], reasons=[why])
 
 

@@ -1,4 +1,4 @@
-"""Where two runs diverge, and how: for the terminal and for the page."""
+"""Finds where and how two runs diverge, for the terminal and the HTML report."""
 
 from __future__ import annotations
 
@@ -13,21 +13,22 @@ from tracekit.report.times import Times
 from tracekit.results import WitnessEvent
 from tracekit.trace.schema import NEMESIS, Kind
 
-FIELDS = 4
-"""Differing fields that are named."""
+MAX_FIELDS = 4
+"""Maximum number of differing fields to name."""
 
 
 @immutable_value
 class Fork:
-    """One process at the end of the common beginning.
+    """The state of one process at the end of the common prefix.
 
     Attributes
     ----------
-    common: how many of its events both runs have. last: the last of them, in the first run.
-    following: its next event in each run; None: it has no more.
-    inherited: whether one of these receives something that was sent after the runs had diverged elsewhere.
-    when: the earlier of them happened, as of `_when`.
-    fields: in what they differ, if they are events of one kind and name.
+    common: how many of its events both runs have.
+    last: the last of those events, in the first run.
+    following: its next event in each run, or None if it has no more.
+    inherited: whether a next event receives a message that was sent after the runs had diverged elsewhere.
+    when: the time of the earlier next event; see `_event_time`.
+    fields: the fields in which the next events differ, if they have the same kind and name.
     """
 
     process: str
@@ -40,11 +41,11 @@ class Fork:
 
 
 class Divergence:
-    """Two runs, aligned by the last state that both went through. O(n log n).
+    """Two runs, aligned at the last global state that both passed through. O(n log n).
 
     Parameters
     ----------
-    names: what to call them.
+    names: what to call the runs in messages.
     """
 
     def __init__(self, runs: tuple[Execution, Execution], names: tuple[str, str]) -> None:
@@ -56,13 +57,13 @@ class Divergence:
 
     @cached_property
     def first(self) -> Fork | None:
-        """The earliest difference that no other one caused; None where the runs are the same."""
+        """The earliest difference that no other difference caused, or None if the runs are identical."""
         forks = [fork for fork in self.forks if any(fork.following)]
         return min(forks, key=lambda fork: (fork.inherited, fork.when), default=None)
 
     @property
     def headline(self) -> str:
-        """How much is the same."""
+        """A sentence that says how much of the two runs is the same."""
         both = " and ".join(self.names)
         if self.first is None:
             return f"The processes of {both} do the same: {count(self.total, 'event')}. Times are not compared."
@@ -72,36 +73,36 @@ class Divergence:
 
     @property
     def explanation(self) -> str:
-        """The first difference in words; empty where there is none."""
+        """The first difference in words, or an empty string if there is none."""
         if (fork := self.first) is None:
             return ""
-        did = [
+        next_events = [
             f"In {name}: {event.text if event else 'no more events'}."
             for name, event in zip(self.names, fork.following, strict=True)
         ]
-        fields = f" They differ in {', '.join(fork.fields[:FIELDS])}." if fork.fields else ""
-        return f"The first difference is at {fork.process}. {' '.join(did)}{fields}"
+        fields = f" They differ in {', '.join(fork.fields[:MAX_FIELDS])}." if fork.fields else ""
+        return f"The first difference is at {fork.process}. {' '.join(next_events)}{fields}"
 
     def steps(self, side: int) -> list[WitnessEvent]:
-        """The next events of one run that no other difference caused; the first difference is the last of them."""
-        own = [fork for fork in self.forks if not fork.inherited and fork is not self.first]
-        forks = [*own[:8], self.first] if self.first else []
+        """The next events of one run that no other difference caused. The first difference comes last."""
+        independent = [fork for fork in self.forks if not fork.inherited and fork is not self.first]
+        forks = [*independent[:8], self.first] if self.first else []
         return [event for fork in forks if (event := fork.following[side])]
 
     def _fork(self, process: str, number: int) -> Fork:
         rows = [_row(run, process, number) for run in self.runs]
-        there = [(run, row) for run, row in zip(self.runs, rows, strict=True) if row is not None]
+        present = [(run, row) for run, row in zip(self.runs, rows, strict=True) if row is not None]
         return Fork(
             process,
             number,
             _event(self.runs[0], _row(self.runs[0], process, number - 1)),
             tuple(map(_event, self.runs, rows)),
-            inherited=any(self._caused_later(run, row) for run, row in there),
-            when=min((_when(run, row) for run, row in there), default=(0, 0)),
-            fields=_differing(*there) if len(there) == 2 else (),
+            inherited=any(self._is_inherited(run, row) for run, row in present),
+            when=min((_event_time(run, row) for run, row in present), default=(0, 0)),
+            fields=_differing_fields(*present) if len(present) == 2 else (),
         )
 
-    def _caused_later(self, run: Execution, row: int) -> bool:
+    def _is_inherited(self, run: Execution, row: int) -> bool:
         trace = run.trace
         return any(
             run.program_order.index[sent] >= self.common.get(trace.processes[trace.process[sent]], 0)
@@ -116,8 +117,8 @@ def _row(run: Execution, process: str, number: int) -> int | None:
     return int(rows[number]) if 0 <= number < len(rows) else None
 
 
-def _when(run: Execution, row: int) -> tuple[float, int]:
-    """Nanoseconds since the run began, where they are recorded, and the Lamport time."""
+def _event_time(run: Execution, row: int) -> tuple[float, int]:
+    """The nanoseconds since the run began (infinite if not recorded), and the Lamport time."""
     times = run.derive(Times)
     since = times.at(row) if times.unit else None
     return math.inf if since is None else since, int(run.happens_before.lamport([row])[0])
@@ -127,8 +128,8 @@ def _event(run: Execution, row: int | None) -> WitnessEvent | None:
     return None if row is None else run.witness([row])[0]
 
 
-def _differing(*events: tuple[Execution, int]) -> tuple[str, ...]:
-    """``raft.term (2 vs. 3)``. Events of different kinds differ in everything, which says nothing."""
+def _differing_fields(*events: tuple[Execution, int]) -> tuple[str, ...]:
+    """Describes each differing field: ``raft.term (2 vs. 3)``. Events of different kinds are not compared."""
     one, other = (run.trace.fields(row) | {"kind": Kind(run.trace.kind[row])} for run, row in events)
     names = [name for name in one | other if name not in INCIDENTAL and one.get(name) != other.get(name)]
     if {"kind", "name"} & set(names):

@@ -1,4 +1,4 @@
-"""One violation as text: what happened, which rule that breaks, and the few events that show it, numbered."""
+"""Renders one violation as text: what happened, the rule it breaks, and the numbered events that show it."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ from tracekit.base.words import clean, wrapped
 from tracekit.results import Violation
 
 Style = Callable[[str, str], str]
-"""Colours a text by its role: ``style(text, "violated")``."""
+"""Colours a string according to its role: ``style(text, "violated")``."""
 BROKEN = "<- rule broken here"
 
 
 def plain(text: str, role: str) -> str:
-    """No colours."""
+    """The style without colours."""
     return text
 
 
 def sentences(summary: str) -> tuple[str, str]:
-    """The first sentence, which says what happened, and the others."""
+    """Splits a summary into its first sentence, which says what happened, and the rest."""
     first = re.match(r"(.+?[.!?])\s+(?=[A-Z]|[a-z]+\d)", summary, re.DOTALL)
     return (first[1], summary[first.end() :]) if first else (summary, "")
 
 
 def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
-    """The violation's sentences, then its events with what ties each to an earlier one, then what it costs."""
+    """The lines of a violation: its summary, its events with their links, and its consequence."""
     lines = wrapped(clean(violation.summary), width)
     lines += ["", *_steps(violation, width, style)] if violation.events else []
     lines += [""] if violation.argument else []
@@ -36,22 +36,22 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
 
 
 def _steps(violation: Violation, width: int, style: Style) -> list[str]:
-    """``2  n2:77  stores it      message 207 from n1``; what does not fit beside the event stands below it."""
+    """One line per step: ``2  n2:77  stores it      message 207 from n1``. What does not fit goes on the next line."""
     steps = violation.steps
     names = [clean(step.event) for step in steps]
     texts = [clean(step.text + (f"   ({step.source})" if step.source else "")) for step in steps]
     marks = [f"<- conflicts with {len(steps)}" if step.rival else "" for step in steps[:-1]] + [BROKEN]
-    ties = [f"{clean(step.tie)}   {mark}".strip() for step, mark in zip(steps, marks, strict=True)]
-    begin = len(f"  {len(names)}  ") + max(map(len, names)) + 2
-    column = min(max(map(len, texts)) + 3, width - begin - 24)
+    links = [f"{clean(step.tie)}   {mark}".strip() for step, mark in zip(steps, marks, strict=True)]
+    indent = len(f"  {len(names)}  ") + max(map(len, names)) + 2
+    column = min(max(map(len, texts)) + 3, width - indent - 24)
     lines = []
-    for i, (name, text, tie) in enumerate(zip(names, texts, ties, strict=True), 1):
-        first, *more = wrapped(text, width - begin)
+    for i, (name, text, link) in enumerate(zip(names, texts, links, strict=True), 1):
+        first, *more = wrapped(text, width - indent)
         number = f"  {i:>{len(str(len(names)))}}  "
-        head = f"{number}{style(name, 'name')}{' ' * (begin - len(number) - len(name))}"
-        fits = not more and len(first) + 2 <= column and begin + column + len(tie) <= width
-        lines.append(head + (f"{first:<{column}}{style(tie, 'dim')}" if fits and tie else first))
-        lines += [" " * begin + line for line in more]
-        if tie and not fits:
-            lines.append(" " * (begin + 2) + style(tie, "dim"))
+        head = f"{number}{style(name, 'name')}{' ' * (indent - len(number) - len(name))}"
+        fits = not more and len(first) + 2 <= column and indent + column + len(link) <= width
+        lines.append(head + (f"{first:<{column}}{style(link, 'dim')}" if fits and link else first))
+        lines += [" " * indent + line for line in more]
+        if link and not fits:
+            lines.append(" " * (indent + 2) + style(link, "dim"))
     return lines

@@ -1,4 +1,4 @@
-"""A few events as lanes down a terminal: one column a process, one line an event, every cause above its effects."""
+"""Draws a few events in a terminal, with a column per process and a line per event. Causes are above their effects."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from tracekit.report.finding import Style, plain
 from tracekit.trace.schema import Kind
 
 MARKS = {Kind.SEND: "▶", Kind.RECEIVE: "◀", Kind.CRASH: "×", Kind.RESTART: "↻", Kind.FAULT: "!"}
-LANES = 12
-"""Processes that have a lane; further ones share the last."""
-HEAD = 8
-"""Characters of a process's name above its lane."""
-LEAST = 24
-"""Characters that an event's words have at least, however narrow the terminal is."""
+MAX_LANES = 12
+"""Maximum number of lanes. Further processes share the last one."""
+MAX_NAME_LENGTH = 8
+"""Maximum length of a process name above its lane."""
+MIN_TEXT_WIDTH = 24
+"""Minimum width of an event's description, however narrow the terminal is."""
 
 
 def neighbourhood(execution: Execution, row: int, before: int = 12, after: int = 8) -> Rows:
-    """Rows of an event, of the last `before` events in its past and of the first `after` in its future, causes first.
+    """The rows of an event, the last `before` events in its past and the first `after` in its future, in causal order.
 
-    Last and first by Lamport timestamp. O(events in past and future).
+    Events are ranked by Lamport timestamp. O(events in the past and the future).
     """
     order = execution.happens_before
     past = order.linearized(_first_of_each(execution, order.past(row)[::-1], before))
@@ -33,56 +33,56 @@ def neighbourhood(execution: Execution, row: int, before: int = 12, after: int =
 
 
 def _first_of_each(execution: Execution, rows: Rows, count: int) -> Rows:
-    """The first so many rows of each process; rows are given process after process."""
+    """The first `count` rows of each process. The rows must be grouped by process."""
     process = execution.trace.process[rows]
     begins = np.flatnonzero(np.diff(process, prepend=-1))
-    place = np.arange(len(rows)) - np.repeat(begins, np.diff(np.append(begins, len(rows))))
-    return rows[place < count]
+    position = np.arange(len(rows)) - np.repeat(begins, np.diff(np.append(begins, len(rows))))
+    return rows[position < count]
 
 
 def lanes(
     execution: Execution, rows: Sequence[int] | Rows, centre: int = -1, style: Style = plain, width: int = 100
 ) -> str:
-    """The events as lanes.
+    """Draws the events as lanes.
 
     Parameters
     ----------
-    rows: in an order that respects happens-before.
-    centre: the row that is asked about: it is marked.
-    style: colours a text by its role.
-    width: of the terminal, in characters.
+    rows: the events, in an order that respects happens-before.
+    centre: the row to highlight.
+    style: colours a string according to its role.
+    width: the terminal's width in characters.
     """
     trace = execution.trace
     rows = [int(row) for row in rows]
     used = sorted({int(trace.process[row]) for row in rows})
-    lane = {code: min(i, LANES - 1) for i, code in enumerate(used)}
-    names = _short([clean(trace.processes[code]) for code in used[:LANES]])
-    if len(used) > LANES:
+    lane = {code: min(i, MAX_LANES - 1) for i, code in enumerate(used)}
+    names = _shorten_names([clean(trace.processes[code]) for code in used[:MAX_LANES]])
+    if len(used) > MAX_LANES:
         names[-1] = "others"
     ends = {k: max(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k) for k in lane.values()}
     begins = {k: min(i for i, row in enumerate(rows) if lane[int(trace.process[row])] == k) for k in lane.values()}
-    each = max(len(name) for name in names) + 2
+    lane_width = max(len(name) for name in names) + 2
     events = [clean(trace.event(row)) for row in rows]
     label = max(len(name) for name in events) + 2
-    out = [" " * (label + 2) + "".join(f"{name:<{each}}" for name in names).rstrip()]
-    room = max(width - label - 2 - each * len(names), LEAST)
+    out = [" " * (label + 2) + "".join(f"{name:<{lane_width}}" for name in names).rstrip()]
+    room = max(width - label - 2 - lane_width * len(names), MIN_TEXT_WIDTH)
     for i, row in enumerate(rows):
-        mine = lane[int(trace.process[row])]
+        own_lane = lane[int(trace.process[row])]
         cells = [
-            _mark(execution, row, centre) if k == mine else "│" if begins[k] <= i <= ends[k] else " "
+            _mark(execution, row, centre) if k == own_lane else "│" if begins[k] <= i <= ends[k] else " "
             for k in range(len(names))
         ]
-        drawn = "".join(f"{cell:<{each}}" for cell in cells)
+        drawn = "".join(f"{cell:<{lane_width}}" for cell in cells)
         name = style(events[i], "name") if row == centre else events[i]
-        out.append(f"  {name}{' ' * (label - len(events[i]))}{drawn}{_words(execution, row, rows, room)}".rstrip())
+        out.append(f"  {name}{' ' * (label - len(events[i]))}{drawn}{_describe(execution, row, rows, room)}".rstrip())
     return "\n".join(out)
 
 
-def _short(names: Sequence[str]) -> list[str]:
-    """Names that fit above a lane: their beginnings, or their ends where two begin alike."""
-    cut = [name if len(name) <= HEAD else f"{name[: HEAD - 1]}…" for name in names]
+def _shorten_names(names: Sequence[str]) -> list[str]:
+    """Shortens names to fit above a lane. Keeps their ends if their beginnings would be ambiguous."""
+    cut = [name if len(name) <= MAX_NAME_LENGTH else f"{name[: MAX_NAME_LENGTH - 1]}…" for name in names]
     if len(set(cut)) < len(set(names)):
-        cut = [name if len(name) <= HEAD else f"…{name[1 - HEAD :]}" for name in names]
+        cut = [name if len(name) <= MAX_NAME_LENGTH else f"…{name[1 - MAX_NAME_LENGTH :]}" for name in names]
     return cut
 
 
@@ -90,8 +90,8 @@ def _mark(execution: Execution, row: int, centre: int) -> str:
     return "◆" if row == centre else MARKS.get(Kind(execution.trace.kind[row]), "●")
 
 
-def _words(execution: Execution, row: int, shown: Sequence[int], room: int) -> str:
-    """What the event did; of a receive also which event it came from, where that is not on the line above."""
+def _describe(execution: Execution, row: int, shown: Sequence[int], room: int) -> str:
+    """Describes an event. A receive also names its send, unless that is on the line above."""
     order = execution.happens_before
     text = execution.text(row)
     senders = [s for s in order.senders(row).tolist() if not shown or s != shown[max(shown.index(row) - 1, 0)]]

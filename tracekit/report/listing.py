@@ -1,4 +1,4 @@
-"""Chosen events in the order of time, a line each; where they are many, a line for each unbroken stretch of them."""
+"""Lists events in time order, one per line. In a long list, consecutive events share a line."""
 
 from __future__ import annotations
 
@@ -10,37 +10,37 @@ from tracekit.execution import Execution
 from tracekit.order.selection import seconds
 
 SHOWN = 200
-"""Lines that are written out."""
+"""Maximum number of lines."""
 
 
 def listing(execution: Execution, rows: Rows) -> str:
-    """What some events did, and when: by seconds since the first event of the run, without times causes first.
+    """Lists events with their time in seconds since the run began. Without times, they are in causal order.
 
-    Of more than `SHOWN` events those that follow each other at their process share a line.
+    If there are more than `SHOWN` events, consecutive events of a process share a line.
     """
-    trace, moments = execution.trace, seconds(execution.trace)
-    first, last = (rows, rows) if len(rows) <= SHOWN else _stretches(execution, rows)
-    order = execution.happens_before.linearized(first) if moments is None else first[order_by(moments.values[first])]
+    trace, times = execution.trace, seconds(execution.trace)
+    first, last = (rows, rows) if len(rows) <= SHOWN else _consecutive_groups(execution, rows)
+    order = execution.happens_before.linearized(first) if times is None else first[order_by(times.values[first])]
     ends = dict(zip(first.tolist(), last.tolist(), strict=True))
     width = max((len(clean(trace.event(row))) for row in order[:SHOWN].tolist()), default=0) + 2
     lines = []
     for row in order[:SHOWN].tolist():
-        time = "" if moments is None else f"{moments.values[row]:>10,.3f} s  " if moments.present[row] else " " * 14
+        time = "" if times is None else f"{times.values[row]:>10,.3f} s  " if times.present[row] else " " * 14
         text, end = execution.text(row), ends[row]
         if end != row:
             more = int(execution.program_order.index[end] - execution.program_order.index[row])
             text += f", and {count(more, 'more event')} up to {trace.event(end)}"
-        place = trace.source(row)
-        lines.append(clean(f"  {trace.event(row):<{width}}{time}{text}" + (f"   ({place})" if place else "")))
+        source = trace.source(row)
+        lines.append(clean(f"  {trace.event(row):<{width}}{time}{text}" + (f"   ({source})" if source else "")))
     if len(order) > SHOWN:
         lines.append(f"  and {len(order) - SHOWN:,} more")
     return "\n".join(lines)
 
 
-def _stretches(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
-    """The first and the last event of each stretch that no other event of the process interrupts."""
-    process, place = execution.trace.process, execution.program_order.index
-    ordered = rows[order_by(process[rows], place[rows])]
-    begins = (np.diff(process[ordered], prepend=-1) != 0) | (np.diff(place[ordered], prepend=-1) != 1)
+def _consecutive_groups(execution: Execution, rows: Rows) -> tuple[Rows, Rows]:
+    """The first and last event of each maximal group of consecutive events of one process."""
+    process, position = execution.trace.process, execution.program_order.index
+    ordered = rows[order_by(process[rows], position[rows])]
+    begins = (np.diff(process[ordered], prepend=-1) != 0) | (np.diff(position[ordered], prepend=-1) != 1)
     starts = np.flatnonzero(begins)
     return ordered[starts], ordered[np.append(starts[1:], len(ordered)) - 1]

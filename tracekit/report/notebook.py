@@ -1,4 +1,4 @@
-"""Results in notebooks."""
+"""Displays results in notebooks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ MARKS = {Verdict.HOLDS: ("✓", "#22804a"), Verdict.VIOLATED: ("✗", RED), Verd
 
 @immutable_value
 class Page:
-    """The interactive report, which a notebook displays; anywhere else it is the terminal's text."""
+    """The interactive report in a notebook. Anywhere else it displays as the terminal output."""
 
     result: Result
     execution: Execution
@@ -40,13 +40,13 @@ class Page:
 
 
 def show(source: Result | Source, **settings: Unpack[Settings]) -> Page:
-    """The report, for the last line of a notebook's cell: of a result, or of what `analyze` makes of the arguments."""
+    """The report of a result, or of `analyze` on the arguments. Use it as the last line of a notebook cell."""
     result = result_of(source, settings)
     return Page(result, result.require_execution())
 
 
 def summary(result: Result) -> str:
-    """A result as HTML without scripts: a mark for each required check, the first violation drawn, and the text."""
+    """Renders a result as script-free HTML: a mark per required check, the first violation's sketch, and the text."""
     marks = "".join(
         f'<span title="{html.escape(c.check)}: {c.verdict}" style="display: inline-block; width: 1.5em; margin: 1px; '
         f'text-align: center; color: white; background: {MARKS[c.verdict][1]}">{MARKS[c.verdict][0]}</span>'

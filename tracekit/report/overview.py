@@ -1,4 +1,4 @@
-"""A whole trace on one screen: what each process did, and when."""
+"""Summarizes a whole trace on one screen: what each process did, and when."""
 
 from __future__ import annotations
 
@@ -13,15 +13,15 @@ from tracekit.trace.schema import Kind
 
 BARS = "▁▂▃▄▅▆▇█"
 COLUMNS = 10, 100
-"""Fewest and most characters of a process's line of time."""
+"""Minimum and maximum width of a process's timeline, in characters."""
 SHOWN = 30
-"""Processes that are listed; the busiest ones where there are more."""
+"""Maximum number of processes to list. The busiest are chosen."""
 
 
 def overview(execution: Execution, width: int = 100) -> str:
-    """One line a process: events, sends, receives, crashes, and a bar chart of its events over time. O(n).
+    """One line per process: its events, sends, receives and crashes, and a bar chart of its events over time. O(n).
 
-    width: of the terminal, in characters.
+    width: the terminal's width in characters.
     """
     trace = execution.trace
     processes = len(trace.processes)
@@ -30,7 +30,7 @@ def overview(execution: Execution, width: int = 100) -> str:
     busiest = np.sort(order_by(-total)[:SHOWN])
     widest = max([7, *(len(clean(trace.processes[p])) for p in busiest)])
     columns = min(max(width - widest - 41, COLUMNS[0]), COLUMNS[1])
-    axis, name, moments = _axis(execution, columns)
+    axis, name, caption = _axis(execution, columns)
     heights = np.zeros((processes, columns), np.int64)
     known = axis >= 0
     np.add.at(heights, (trace.process[known], axis[known]), 1)
@@ -43,7 +43,7 @@ def overview(execution: Execution, width: int = 100) -> str:
     if processes > SHOWN:
         rest = int(total.sum() - total[busiest].sum())
         lines.append(f"  {processes - SHOWN:,} more processes are not shown, with {count(rest, 'event')}")
-    return "\n".join([*lines, "", f"  {moments}"])
+    return "\n".join([*lines, "", f"  {caption}"])
 
 
 def _bars(heights: NDArray[np.int64], peak: int) -> str:
@@ -52,17 +52,17 @@ def _bars(heights: NDArray[np.int64], peak: int) -> str:
 
 
 def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, str]:
-    """The bar of the chart that each event belongs to (-1: no time recorded), what the bars cover, and its ends."""
+    """The bar of each event (-1 if it has no time), the chart's heading, and a caption with its range."""
     trace = execution.trace
     for name in ("true_time_ns", "time_ns"):
         column = trace.get(name)
         if column is not None and column.present.any() and column.values.dtype == np.int64:
-            return _binned(column, name, columns, seconds=True)
-    place = Column(np.arange(len(trace), dtype=np.int64), None)
-    return _binned(place, "file order", columns, seconds=False)
+            return _bin(column, name, columns, seconds=True)
+    positions = Column(np.arange(len(trace), dtype=np.int64), None)
+    return _bin(positions, "file order", columns, seconds=False)
 
 
-def _binned(column: Column, name: str, columns: int, *, seconds: bool) -> tuple[NDArray[np.int64], str, str]:
+def _bin(column: Column, name: str, columns: int, *, seconds: bool) -> tuple[NDArray[np.int64], str, str]:
     present = column.present
     if not present.any():
         return np.full(len(column), -1, np.int64), name, "no events"

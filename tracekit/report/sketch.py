@@ -1,4 +1,4 @@
-"""A violation as a small picture without scripts: a lane for each process, its steps numbered as in the text."""
+"""Draws a violation as a small script-free SVG, with a lane per process and the steps numbered as in the text."""
 
 from __future__ import annotations
 
@@ -12,35 +12,35 @@ from tracekit.execution import Execution
 from tracekit.results import Step, Violation
 
 WIDTH, NAMES, LANE, RADIUS = 720, 110, 34, 10
-"""In pixels."""
-MOST_STEPS = 24
+"""Sizes in pixels."""
+MAX_STEPS = 24
 BLUE, RED = "#2f6fb7", "#c9372c"
 
 
 def sketch(violation: Violation, execution: Execution | None) -> str:
-    """SVG, with time from left to right, not to scale. Operations are bars. Empty for no steps or too many."""
+    """Time runs left to right, not to scale, and operations are bars. Returns "" for no steps or too many."""
     steps = violation.steps
-    if not 0 < len(steps) <= MOST_STEPS:
+    if not 0 < len(steps) <= MAX_STEPS:
         return ""
     intervals = _intervals(steps, execution) if execution else []
-    spans = intervals or [(place, place) for place in range(len(steps))]
-    moments = sorted({moment for span in spans for moment in span})
-    x = {moment: NAMES + (WIDTH - NAMES) * (2 * k + 1) // (2 * len(moments)) for k, moment in enumerate(moments)}
+    spans = intervals or [(k, k) for k in range(len(steps))]
+    times = sorted({time for span in spans for time in span})
+    x = {time: NAMES + (WIDTH - NAMES) * (2 * k + 1) // (2 * len(times)) for k, time in enumerate(times)}
     processes = [step.event.rpartition(":")[0] for step in steps]
     lanes = {name: LANE * k + LANE // 2 for k, name in enumerate(sorted(set(processes)))}
-    places = [(x[start], x[end], lanes[name]) for (start, end), name in zip(spans, processes, strict=True)]
+    boxes = [(x[start], x[end], lanes[name]) for (start, end), name in zip(spans, processes, strict=True)]
     parts = [
         f'<text x="0" y="{y + 4}" fill="currentColor">{html.escape(clean(name)[-14:])}</text>'
         f'<path d="M{NAMES} {y}H{WIDTH}" stroke="currentColor" opacity=".25"/>'
         for name, y in lanes.items()
     ]
-    for step, (left, _, y) in zip(steps, places, strict=True):
+    for step, (left, _, y) in zip(steps, boxes, strict=True):
         if step.after is not None and not intervals:
-            _, right, other = places[step.after - 1]
+            _, right, other = boxes[step.after - 1]
             dashes = "none" if step.message or other == y else "4"
             parts.append(f'<path d="M{right} {other}L{left} {y}" stroke="{BLUE}" stroke-dasharray="{dashes}"/>')
-    for number, (step, place) in enumerate(zip(steps, places, strict=True), 1):
-        parts.append(_mark(number, clean(step.text), *place, RED if step.rival or number == len(steps) else BLUE))
+    for number, (step, box) in enumerate(zip(steps, boxes, strict=True), 1):
+        parts.append(_mark(number, clean(step.text), *box, RED if step.rival or number == len(steps) else BLUE))
     return (
         f'<svg role="img" aria-label="{html.escape(clean(violation.summary))}" font-family="sans-serif" font-size="12" '
         f'viewBox="0 0 {WIDTH} {LANE * len(lanes)}" style="display: block; max-width: {WIDTH}px">{"".join(parts)}</svg>'
@@ -57,12 +57,12 @@ def _mark(number: int, text: str, left: int, right: int, y: int, colour: str) ->
 
 
 def _intervals(steps: Sequence[Step], execution: Execution) -> list[tuple[int, int]]:
-    """Start and end of each step's operation; nothing unless every step is an operation of its own."""
-    operations, found = execution.operations, []
+    """The start and end of each step's operation. Empty unless every step is a distinct operation."""
+    operations, chosen = execution.operations, []
     for step in steps:
         row = execution.trace.find(step.event)
         own = np.flatnonzero(((operations.invoke == row) | (operations.completion == row)) & (operations.invoke >= 0))
-        if not len(own) or own[0] in found:
+        if not len(own) or own[0] in chosen:
             return []
-        found.append(own[0])
-    return [(int(operations.start[k]), int(operations.end[k])) for k in found]
+        chosen.append(own[0])
+    return [(int(operations.start[k]), int(operations.end[k])) for k in chosen]

@@ -1,4 +1,4 @@
-"""A result as text for a terminal: about 35 lines, unless everything is asked for."""
+"""Renders a result for a terminal, in about 35 lines unless it is verbose."""
 
 from __future__ import annotations
 
@@ -6,41 +6,42 @@ import textwrap
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 
-from tracekit.base.words import clean, count, wrapped
+from tracekit.base.words import clean, count, singular, wrapped
 from tracekit.consistency.ladder import RELATED, any_violated, implied
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
-from tracekit.trace.trace import IGNORED
+from tracekit.trace.trace import SkipKind, skip_kind
 
 WIDTH = 100
-LINES = 36
-"""Of a longer result, only the first violation is told in full."""
+MAX_LINES = 36
+"""If the output would be longer, only the first violation is shown in full."""
 LABEL = 14
 FAMILY = 13
 SHOWN_VIOLATIONS = 3
 NAMED_CHECKS = 4
-"""A family that holds names its checks if there are no more than these."""
+"""A family that holds lists its checks by name if it has at most this many."""
+NOTHING_EXAMINED = "its events occur, but nothing in them could be examined"
 
 
 def render(result: Result, style: Style = plain, verbose: bool = False, width: int = WIDTH) -> str:
-    """The result as text, without the closing line of the command.
+    """Renders a result as text, without the command's closing line.
 
     Parameters
     ----------
-    style: colours a text by its role: a verdict, ``dim`` or ``name``.
-    verbose: one line a check, with its method and time; every listed violation.
-    width: of the terminal, in characters.
+    style: colours a string according to its role: a verdict, ``dim`` or ``name``.
+    verbose: show every check with its method and time, and every listed violation.
+    width: the terminal's width in characters.
     """
     text = _text(result, style, width, verbose, brief=False)
-    if verbose or result.verdict is not Verdict.VIOLATED or text.count("\n") < LINES:
+    if verbose or result.verdict is not Verdict.VIOLATED or text.count("\n") < MAX_LINES:
         return text
     return _text(result, style, width, verbose, brief=True)
 
 
 def outline(result: Result) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
-    failed = _failed(result)
+    failed = _failed_checks(result)
     lines = [f"Result {result.verdict.upper()}: {_tally(result.required)}, {count(result.trace.events, 'event')}"]
     lines += [textwrap.shorten(clean(f"{c.check}: {gist(c)}"), WIDTH + 16, placeholder=" ...") for c in failed[:3]]
     lines += [f"and {len(failed) - 3} more"] if len(failed) > 3 else []
@@ -49,66 +50,73 @@ def outline(result: Result) -> str:
 
 def headline(result: Result) -> str:
     """The result in one line."""
-    told = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed(result))
-    return next(told, _tally(result.required))
+    failures = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed_checks(result))
+    return next(failures, _tally(result.required))
 
 
 def gist(check: CheckResult) -> str:
-    """One sentence: the first violation, else why it is unknown, else what was measured."""
+    """One sentence: the first violation, or else why the verdict is unknown, or else the measurement."""
     return sentences(check.violations[0].summary)[0] if check.violations else next(iter(check.reasons), check.remark)
 
 
-def _failed(result: Result) -> list[CheckResult]:
+def _failed_checks(result: Result) -> list[CheckResult]:
     required = causes_first(result.required)
     return [c for verdict in (Verdict.VIOLATED, Verdict.UNKNOWN) for c in required if c.verdict is verdict]
 
 
 def explain(check: CheckResult, result: Result) -> str:
-    """One violated or unknown check of a result as plain text that stands alone."""
+    """Renders one violated or unknown check as self-contained plain text."""
     violated = check.verdict is Verdict.VIOLATED
-    text = _violated(check, plain, WIDTH, 1) if violated else _unknown(check, plain, WIDTH)
-    return f"{text}\n\n{_foundations(result, False, WIDTH)}"
+    text = _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
+    return f"{text}\n\n{_assumptions_block(result, False, WIDTH)}"
 
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
-    """Checks in the order of telling: a violation that names its consequences explains the others, so it leads.
+    """Sorts checks for presentation. A violation with known consequences explains the others, so it comes first.
 
-    Of isolation levels the weakest leads, since its violation is the gravest.
+    Among isolation levels the weakest comes first, because violating it is the most serious.
     """
 
-    def turn(check: CheckResult) -> tuple[bool, int]:
+    def rank(check: CheckResult) -> tuple[bool, int]:
         height = len(implied(check.check)) if check.check.startswith("isolation.") else 0
         return not (check.violations and check.violations[0].damage), height
 
-    return sorted(checks, key=turn)
+    return sorted(checks, key=rank)
 
 
 def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) -> str:
     required = result.required
-    wrong = causes_first(c for c in required if c.verdict is Verdict.VIOLATED)
+    violated = causes_first(c for c in required if c.verdict is Verdict.VIOLATED)
     undecided = [c for c in required if c.verdict is Verdict.UNKNOWN]
     holds = [c for c in required if c.verdict is Verdict.HOLDS]
     blocks = [_head(result, style, width)]
     if brief:
-        blocks += [_violated(wrong[0], style, width, 1), "\n".join(_mentioned(c, style, width) for c in wrong[1:])]
+        blocks += [
+            _violated_block(violated[0], style, width, 1),
+            "\n".join(_brief_violated_block(c, style, width) for c in violated[1:]),
+        ]
     else:
-        blocks += [_violated(c, style, width, len(c.violations) if verbose else SHOWN_VIOLATIONS) for c in wrong]
+        blocks += [
+            _violated_block(c, style, width, len(c.violations) if verbose else SHOWN_VIOLATIONS) for c in violated
+        ]
     blocks += [
-        _unknown(checks[0], style, width) if len(checks) == 1 else _unknown_family(family, checks, style, width)
+        _unknown_block(checks[0], style, width)
+        if len(checks) == 1
+        else _unknown_family_block(family, checks, style, width)
         for family, checks in _by_family(undecided)
     ]
     if verbose:
         blocks.append("\n".join(_line(c, style, width) for c in result.checks))
-    elif wrong or undecided:
-        blocks.append(_labelled("HOLDS", [_folded(holds)], width) if holds else "")
+    elif violated or undecided:
+        blocks.append(_labelled_block("HOLDS", [_family_counts(holds)], width) if holds else "")
     else:
         blocks.append(_families(result, holds, width))
     blocks += waterfalls(result, width, style)
-    blocks += [_measured(result, verbose, width, brief), _foundations(result, verbose, width)]
+    blocks += [_measurements_block(result, verbose, width, brief), _assumptions_block(result, verbose, width)]
     return "\n\n".join(block for block in blocks if block)
 
 
-def _labelled(label: str, texts: Iterable[str], width: int) -> str:
+def _labelled_block(label: str, texts: Iterable[str], width: int) -> str:
     lines = [line for text in texts for line in wrapped(clean(text), width - LABEL)]
     return "\n".join(f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines))
 
@@ -117,12 +125,13 @@ def _head(result: Result, style: Style, width: int) -> str:
     trace = result.trace
     events, name = count(trace.events, "event"), trace.path.rpartition("/")[2] or "trace"
     title = clean(f"{name}   {trace.title}")
-    beside = len(title) + len(events) + 3 <= width
-    lines = [f"{title}{events:>{width - len(title)}}"] if beside else wrapped(f"{title}   {events}", width)
+    fits = len(title) + len(events) + 3 <= width
+    lines = [f"{title}{events:>{width - len(title)}}"] if fits else wrapped(f"{title}   {events}", width)
     for reason, number in trace.set_aside_counts.items():
         first = next((f", first at {s['place']}" for s in trace.set_aside_first if s["reason"] == reason), "")
-        ignored = f"  {count(number, 'line')} {IGNORED}"
-        lines += wrapped(clean(ignored if reason == IGNORED else f"  set aside: {number:,} × {reason}{first}"), width)
+        ignored = f"  {count(number, 'line')} {reason}"
+        skipped = f"  set aside: {number:,} × {reason}{first}"
+        lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
     verdict = result.verdict
     label = style(str(verdict).upper(), verdict) + " " * (LABEL - len(verdict))
     return "\n".join([*lines, "", label + _tally(result.required)])
@@ -133,33 +142,26 @@ def _tally(required: Sequence[CheckResult]) -> str:
     verdicts = [c.verdict for c in required if c.verdict is not Verdict.NOT_APPLICABLE]
     if not verdicts:
         return "no required check examined anything, so nothing is decided"
-    wrong, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
+    violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
     checks = count(len(verdicts), "required check")
-    if not wrong and not undecided:
+    if not violated and not undecided:
         return f"{checks} hold{'s' if len(verdicts) == 1 else ''}"
-    if not wrong:
+    if not violated:
         return f"{undecided} of {checks} unknown"
-    return f"{wrong} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
-
-
-def counted(number: int, unit: str) -> str:
-    """``1,018 commits``, ``1 entry``: units are given in the plural."""
-    if number == 1:
-        unit = unit.removesuffix("ies") + "y" if unit.endswith("ies") else unit.removesuffix("s")
-    return f"{number:,} {unit}"
+    return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
 
 
 def extent(checks: Iterable[CheckResult]) -> str:
-    """How much was looked at; of several checks the most of each unit."""
+    """Describes how much was examined. For several checks, it takes the maximum of each unit."""
     most: dict[str, int] = {}
     for check in checks:
         for unit, number in check.examined.items():
             most[unit] = max(most.get(unit, 0), number)
-    return ", ".join(counted(number, unit) for unit, number in most.items() if number)
+    return ", ".join(f"{n:,} {singular(unit) if n == 1 else unit}" for unit, n in most.items() if n)
 
 
 def _families(result: Result, holds: Sequence[CheckResult], width: int) -> str:
-    """A line for each family: its checks, and what they examined."""
+    """One line per family: its checks, and what they examined."""
     lines = []
     for family, group in _by_family(holds):
         members = [member for member in group if member.implied_by is None]
@@ -167,18 +169,18 @@ def _families(result: Result, holds: Sequence[CheckResult], width: int) -> str:
         named = ", ".join(names) if len(names) <= NAMED_CHECKS else f"{len(names)} rules"
         if any(c.implied_by in {m.check for m in members} for c in result.checks):
             named += ", and what it implies" if family == "isolation" else ", and so all weaker models"
-        beside = width - FAMILY - 47
-        if beside < 30 or len(named) > 44:  # no room beside the names: what was examined stands below them
+        room = width - FAMILY - 47
+        if room < 30 or len(named) > 44:  # There is no room next to the names, so the counts go below them.
             first, *rest = [*wrapped(named, width - FAMILY - 2), *wrapped(extent(members), width - FAMILY - 2)]
         else:
-            examined, *rest = wrapped(extent(members), beside)
+            examined, *rest = wrapped(extent(members), room)
             first, rest = f"{named:<44} {examined}", [f"{'':<45}{line}" for line in rest]
         lines.append(f"  {family:<{FAMILY - 1}} {first}".rstrip())
         lines += [f"{'':<{FAMILY + 2}}{line}".rstrip() for line in rest]
     return "\n".join(lines)
 
 
-def _folded(holds: Sequence[CheckResult]) -> str:
+def _family_counts(holds: Sequence[CheckResult]) -> str:
     """``clock 2, raft 11``."""
     return ", ".join(f"{family} {len(members)}" for family, members in _by_family(holds))
 
@@ -188,13 +190,13 @@ def _by_family(checks: Iterable[CheckResult]) -> list[tuple[str, list[CheckResul
 
 
 def measured(result: Result, width: int = WIDTH, verbose: bool = False) -> list[tuple[str, str]]:
-    """What the checks found beside the verdict, by family; of those that are undecided why, in full where everything is
-    asked for."""
+    """The measurements by family, with the reasons of undecided ones. Reasons are shortened unless `verbose`."""
     facts = [(c.check.partition(".")[0], c.remark) for c in result.checks if c.remark]
     rungs = [c.check.partition(".")[0] for c in result.checks if c.check in RELATED]
-    if any_violated(result.checks) and rungs != ["isolation"]:  # a single level is the required one, and told above
+    # A single level is the required one, which is reported above.
+    if any_violated(result.checks) and rungs != ["isolation"]:
         facts.append(("isolation" if "isolation" in rungs else "consistency", result.ladder))
-    facts += _undecided(result.checks, verbose, width)
+    facts += _undecided_reasons(result.checks, verbose, width)
     for c in result.checks:
         family, _, name = c.check.partition(".")
         on_ladder = c.implied_by is not None or (c.check in RELATED and (bool(c) or family == "isolation"))
@@ -203,16 +205,16 @@ def measured(result: Result, width: int = WIDTH, verbose: bool = False) -> list[
             number = count(c.violations_total, "violation") if c.violations_total else ""
             facts.append((family, f"{name}: {c.verdict}, {number or extent([c])}"))
     families = list(dict.fromkeys(family for family, _ in facts))
-    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # several may say the same
+    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
 
 
-def _measured(result: Result, verbose: bool, width: int, brief: bool) -> str:
+def _measurements_block(result: Result, verbose: bool, width: int, brief: bool) -> str:
     facts = measured(result, width, verbose)
     if not facts:
         return ""
     if brief and len(facts) > 1:
         families = ", ".join(dict.fromkeys(family for family, _ in facts))
-        return _labelled("MEASURED", [f"{count(len(facts), 'fact')} ({families}); -v shows them"], width)
+        return _labelled_block("MEASURED", [f"{count(len(facts), 'fact')} ({families}); -v shows them"], width)
     lines, before = [f"{'MEASURED':<{LABEL}}facts, never a failure"], ""
     for family, fact in facts:
         first, *rest = wrapped(clean(fact), width - FAMILY - 4)
@@ -222,13 +224,13 @@ def _measured(result: Result, verbose: bool, width: int, brief: bool) -> str:
     return "\n".join(lines)
 
 
-def _undecided(checks: Sequence[CheckResult], verbose: bool, width: int) -> list[tuple[str, str]]:
-    """Why measured checks are undecided: by family, those with one reason together."""
+def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool, width: int) -> list[tuple[str, str]]:
+    """The reasons why measured checks are undecided, grouped by family and reason."""
     why: dict[tuple[str, str], list[str]] = {}
     for c in checks:
         if not c.required and c.verdict is Verdict.UNKNOWN:
             family, _, name = c.check.partition(".")
-            reason = "; ".join(c.reasons) or "its events occur, but nothing in them could be examined"
+            reason = "; ".join(c.reasons) or NOTHING_EXAMINED
             why.setdefault((family, reason), []).append(name)
     shown = 10_000 if verbose else 2 * (width - FAMILY) - 60
     return [
@@ -237,26 +239,28 @@ def _undecided(checks: Sequence[CheckResult], verbose: bool, width: int) -> list
     ]
 
 
-def _foundations(result: Result, verbose: bool, width: int) -> str:
-    """What the verdicts assume, and by which command the trace says that it was made."""
+def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
+    """The assumptions behind the verdicts, and the command that the trace says produced it."""
     blocks = []
     if result.broken_assumptions:
-        blocks.append(_labelled("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
-    blocks.append(_labelled("ASSUMES", ["; ".join(result.rests_on) or "nothing but the events themselves"], width))
+        blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
+    blocks.append(
+        _labelled_block("ASSUMES", ["; ".join(result.rests_on) or "nothing but the events themselves"], width)
+    )
     if verbose and result.not_checked:
-        blocks.append(_labelled("NOT CHECKED", ["; ".join(result.not_checked)], width))
+        blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again:
         blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
     return "\n".join(blocks)
 
 
-def _violated(check: CheckResult, style: Style, width: int, shown: int) -> str:
+def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
     reference = _reference(check)
     head = f"{'VIOLATED':<{LABEL}}{check.check}"
     gap = width - len(head) - len(reference)
-    beside = f"{' ' * gap}{reference}" if gap >= 3 else ""
-    lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{beside}"]
-    lines += [] if beside else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
+    suffix = f"{' ' * gap}{reference}" if gap >= 3 else ""
+    lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{suffix}"]
+    lines += [] if suffix else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
     for violation in check.violations[:shown]:
         lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
     hidden = check.violations_total - min(shown, len(check.violations))
@@ -269,8 +273,8 @@ def _violated(check: CheckResult, style: Style, width: int, shown: int) -> str:
     return "\n".join(line.rstrip() for line in lines)
 
 
-def _mentioned(check: CheckResult, style: Style, width: int) -> str:
-    """A violated check with one sentence of its first violation."""
+def _brief_violated_block(check: CheckResult, style: Style, width: int) -> str:
+    """A violated check with only the first sentence of its first violation."""
     times = f"   {check.violations_total:,} times" if check.violations_total > 1 else ""
     lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{times}"]
     for violation in check.violations[:1]:
@@ -285,21 +289,21 @@ def _reference(check: CheckResult) -> str:
     return known.reference if known else ""
 
 
-def _unknown(check: CheckResult, style: Style, width: int) -> str:
+def _unknown_block(check: CheckResult, style: Style, width: int) -> str:
     name = f"{style(clean(check.check), 'name')}   {extent([check])}".rstrip()
     lines = [f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{name}"]
-    for reason in check.reasons or ("its events occur, but nothing in them could be examined",):
+    for reason in check.reasons or (NOTHING_EXAMINED,):
         first, *rest = wrapped(clean(reason), width - 7)
         lines += [f"  why: {first}", *(f"       {line}" for line in rest)]
     lines += [f"  try: {clean(what)}" for what in check.tried]
     return "\n".join(lines)
 
 
-def _unknown_family(family: str, checks: Sequence[CheckResult], style: Style, width: int) -> str:
-    """Several checks of a family, those with the same reason together."""
+def _unknown_family_block(family: str, checks: Sequence[CheckResult], style: Style, width: int) -> str:
+    """Several unknown checks of one family, grouped by reason."""
     why: dict[str, list[str]] = {}
     for check in checks:
-        reason = "; ".join(check.reasons) or "its events occur, but nothing in them could be examined"
+        reason = "; ".join(check.reasons) or NOTHING_EXAMINED
         why.setdefault(reason, []).append(check.check.partition(".")[2])
     lines = [
         f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{style(clean(family), 'name')}   {len(checks)} rules"

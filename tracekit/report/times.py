@@ -1,4 +1,4 @@
-"""When events happened, by the best clock that a run has."""
+"""The times of events, by the best clock that the run has."""
 
 from __future__ import annotations
 
@@ -9,13 +9,15 @@ from tracekit.execution import Execution
 
 
 class Times:
-    """The one time axis of a page: simulator's clock, else the processes' clocks, else the index, else rows.
+    """A page's time axis: the simulator's clock, or else the processes' clocks, the index, or the row numbers.
 
     Attributes
     ----------
-    label: what the axis is, for people. unit: ``ns`` or empty for counts. name: its column; empty for rows.
+    label: a description of the axis for the reader.
+    unit: ``ns``, or empty for counts.
+    name: the column's name, or empty for row numbers.
     values, present: shape (n,): the value of each row, and whether it has one.
-    origin: the smallest value; `at` counts from there.
+    origin: the smallest value. `at` and `since` count from it.
     """
 
     COLUMNS = (
@@ -40,9 +42,9 @@ class Times:
         self.end = int(known.max()) if len(known) else 0
 
     def since(self, rows: Rows) -> Rows:
-        """Times since the origin; 0 for rows that have none."""
+        """The times of these rows since the origin, with 0 for rows that have none."""
         return np.where(self.present[rows], self.values[rows] - self.origin, 0)
 
     def at(self, row: int) -> int | None:
-        """Time of a row since the origin; None where the row has none."""
+        """The time of a row since the origin, or None if it has none."""
         return int(self.values[row]) - self.origin if self.present[row] else None

@@ -1,4 +1,4 @@
-"""A request as text: a bar for each span that its end waited for, and the time that was the span's own."""
+"""Renders a request as text: a bar for each span on its critical path, with the span's self time."""
 
 from __future__ import annotations
 
@@ -9,41 +9,43 @@ from tracekit.base.words import clean, count, duration, wrapped
 from tracekit.report.finding import Style, plain
 from tracekit.results import Result
 
-NAMES = 44
-"""Most characters of names, with their indentation."""
+MAX_NAME_WIDTH = 44
+"""Maximum width of a span's name, including its indentation."""
 
 
 def waterfalls(result: Result, width: int, style: Style = plain) -> list[str]:
-    """A block for each request that a measurement shows: its sentence and its picture."""
-    found = [
+    """One block for each request that a measurement reports, with its summary and its waterfall."""
+    requests = [
         story for check in result.checks for story in check.suspected
         if story.moment is not None and story.moment.get("picture") == "waterfall"
     ]  # fmt: skip
-    once = {story.events[0].event: story for story in found}  # the slowest may be the one that failed
+    distinct = {story.events[0].event: story for story in requests}  # The slowest request may also be the failed one.
     return [
         "\n".join([*wrapped(clean(story.summary), width), "", *waterfall(story.moment, width, style)])
-        for story in once.values() if story.moment is not None
+        for story in distinct.values() if story.moment is not None
     ]  # fmt: skip
 
 
-def waterfall(moment: Mapping[str, Any], width: int, style: Style = plain) -> list[str]:
-    """``  shop POST /pay      ███████      70 ms``, a line a span; the time is its own, without that of others."""
-    spans, took = moment["spans"], max(int(moment["took"]), 1)
-    names = [_shortened("  " * min(span["depth"], 8) + clean(span["name"])) for span in spans]
-    begin = max(map(len, names)) + 4
-    room = max(width - begin - 20, 10)
-    lines = [f"  {'critical path':<{begin - 2 + room}}{'own time':>10}"]
+def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> list[str]:
+    """One line per span, with its self time: ``  shop POST /pay      ███████      70 ms``."""
+    spans, total_ns = picture["spans"], max(int(picture["took"]), 1)
+    names = [_shorten_name("  " * min(span["depth"], 8) + clean(span["name"])) for span in spans]
+    indent = max(map(len, names)) + 4
+    room = max(width - indent - 20, 10)
+    lines = [f"  {'critical path':<{indent - 2 + room}}{'own time':>10}"]
     for name, span in zip(names, spans, strict=True):
-        first = min(int(span["start"] * room / took), room - 1)
-        length = max(min(round(span["end"] * room / took), room) - first, 1)
+        first = min(int(span["start"] * room / total_ns), room - 1)
+        length = max(min(round(span["end"] * room / total_ns), room) - first, 1)
         bar = " " * first + "█" * length
         own = duration(span["own"]) if span["own"] else ""
-        text = f"  {name:<{begin - 2}}{style(f'{bar:<{room}}', 'violated' if span['failed'] else 'holds')}{own:>10}"
+        text = f"  {name:<{indent - 2}}{style(f'{bar:<{room}}', 'violated' if span['failed'] else 'holds')}{own:>10}"
         lines.append(text + (style("  failed", "violated") if span["failed"] else ""))
-    if moment["others"]:
-        lines.append(f"  {count(moment['others'], 'more span')} took less time")
+    if picture["others"]:
+        lines.append(f"  {count(picture['others'], 'more span')} took less time")
     return lines
 
 
-def _shortened(name: str) -> str:
-    return name if len(name) <= NAMES else f"{name[: NAMES // 2 + 1]}…{name[2 - NAMES // 2 :]}"
+def _shorten_name(name: str) -> str:
+    return (
+        name if len(name) <= MAX_NAME_WIDTH else f"{name[: MAX_NAME_WIDTH // 2 + 1]}…{name[2 - MAX_NAME_WIDTH // 2 :]}"
+    )

@@ -239,7 +239,7 @@ def _allow_for_gaps(
     if len(certain):
         return replace(finding, broken=certain)
     suspected = finding.describe(finding.broken[0])
-    why = missing.reworded(f"{suspected.summary} But {missing}, which may explain it.")
+    why = missing.reworded(f"But {missing}, which may explain it.").after_finding(suspected.summary)
     return replace(finding, broken=(), reasons=(*finding.reasons, why), suspected=(suspected,))
 
 

@@ -37,8 +37,9 @@ def judge_without_invocations(execution: Execution, options: Options, judge: Che
         return replace(longest, rests_on=(*longest.rests_on, sequential))
     first = shortest.violations[0]
     finding = first.summary.facts["without_skew"] if isinstance(first.summary, Statement) else first.summary
-    why = Statement(Why.EVENTS_MISSING, f"{finding} But no invocation is recorded, and a slow call may explain it.")
-    return replace(longest, certificate=None, reasons=(why, *longest.reasons), suspected=(first,), tried=ADVICE)
+    why = Statement(Why.EVENTS_MISSING, "But no invocation is recorded, and a slow call may explain it.")
+    reasons = (why.after_finding(finding), *longest.reasons)
+    return replace(longest, certificate=None, reasons=reasons, suspected=(first,), tried=ADVICE)
 
 
 def _with_starts(execution: Execution, *, longest: bool) -> Execution:

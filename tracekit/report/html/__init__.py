@@ -1,19 +1,21 @@
 """The HTML report: one self-contained offline page per analysis.
 
-What an analysis found is plain HTML (``static/page.html``), which needs no script to be read. Scripts add the picture:
+The findings are plain HTML (``static/page.html``) and can be read without scripts. Scripts add the diagram:
 
-- ``columns.py`` packs every event of the run, ``bands.py`` what lasted for a while, ``data.py`` which events findings
-  name;
-- ``static/events.js`` and ``order.js`` have the events as arrays, and happens-before over all of them;
-- ``static/stretch.js`` shows a part of them along an ``axis.js``, ``drawing.js`` draws it, ``minimap.js`` the whole;
-- ``charts.py`` makes figures of the run in numbers, ``static/charts.js`` draws them with Plotly;
-- ``static/families/`` has one picture a file, for what only a family of checks can show: ``draw(moment, data)``;
-- ``static/report.js`` is one run's part of the page, ``app.js`` keys and the address.
+- ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of the findings.
+- ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over them.
+- ``static/viewport.js`` shows a range of events along an axis (``axis.js``). ``drawing.js`` draws that range, and
+  ``minimap.js`` draws the whole run.
+- ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
+- ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
+  ``draw(moment, data)``, which is given `Violation.moment`.
+- ``static/report.js`` controls one run's part of the page, and ``app.js`` handles the keyboard and the URL.
 
-``page.schema.json`` defines what passes between them. Of a very large run ``part.py`` chooses the events, and
-``server.py`` hands out the others.
+``page.schema.json`` defines the data that Python passes to the scripts. For a very large run, ``part.py`` chooses the
+events to embed and ``server.py`` serves the others.
 
-``scripts.py`` joins the modules into one script. A Content-Security-Policy allows it by its hash, and no request.
+``scripts.py`` bundles the modules into one script. The Content-Security-Policy allows that script by its hash and
+forbids network requests.
 """
 
 from tracekit.report.html.page import render_report, write_report

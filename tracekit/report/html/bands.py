@@ -1,4 +1,4 @@
-"""What was so for a while: the term in which a process was and whether it led it, and what faults were there."""
+"""Intervals drawn as bands: each process's term and leadership, and the faults."""
 
 from __future__ import annotations
 
@@ -18,18 +18,20 @@ from tracekit.vocabulary import vocabularies
 if TYPE_CHECKING:
     from tracekit.report.html.columns import Columns
 
-MOST_FAULTS = 5_000
+MAX_FAULTS = 5_000
 FAULTS = (Kind.FAULT, Kind.CRASH, Kind.RESTART)
 
 
 @immutable
 class Changes:
-    """Where processes entered a phase that their family counts (`Vocabulary.phase`), or began or ceased to lead it.
+    """The events at which a process entered a phase (`Vocabulary.phase`), or started or stopped leading one.
 
     Attributes
     ----------
-    word: what a phase is called. rows: shape (k,): causes first.
-    phase: which one it is in from there on; -1: the process stopped. leads: whether it leads it.
+    word: what the protocol calls a phase, such as ``term``.
+    rows: shape (k,): the events, in causal order.
+    phase: the process's phase from that event on, or -1 if it stopped.
+    leads: whether it leads that phase.
     """
 
     word: str
@@ -39,7 +41,7 @@ class Changes:
 
 
 def phase_changes(execution: Execution) -> Changes | None:
-    """As they were recorded; None where no phases are. O(n)."""
+    """The recorded phase changes, or None if no phases are recorded. O(n)."""
     trace = execution.trace
     declared = [v.phase for v in vocabularies().values() if v.phase]
     known = {phase: trace.get(phase.number) for phase in declared}
@@ -52,23 +54,23 @@ def phase_changes(execution: Execution) -> Changes | None:
     number = np.where(at >= 0, column.values[at], -1)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
-        said = last_recorded(execution, roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART))[rows]
+        role_row = last_recorded(execution, roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART))[rows]
         code = roles.code(phase.leader)
-        leads = (said >= 0) & roles.present[said] & (roles.values[said] == code) & (code >= 0)
-        before = np.where(said >= 0, last_recorded(execution, column.present)[said], -1)
-        leads &= np.where(before >= 0, column.values[before], -1) == number  # who enters another one leads it no more
+        leads = (role_row >= 0) & roles.present[role_row] & (roles.values[role_row] == code) & (code >= 0)
+        before = np.where(role_row >= 0, last_recorded(execution, column.present)[role_row], -1)
+        leads &= np.where(before >= 0, column.values[before], -1) == number  # Entering another phase ends leadership.
     down = trace.kind[rows] == Kind.CRASH
     number, leads = np.where(down, -1, number), leads & ~down
     process = trace.process[rows]
     new = np.ones(len(rows), np.bool_)
     new[1:] = (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
     first = np.flatnonzero(new & ((number >= 0) | down))
-    first = first[order_by(execution.derive(Numbering).place[rows[first]])]
+    first = first[order_by(execution.derive(Numbering).position[rows[first]])]
     return Changes(phase.word, rows[first], number[first], leads[first])
 
 
 def phases(columns: Columns) -> dict[str, Any] | None:
-    """The changes of phase, packed; ``at`` has the numbers of their events."""
+    """Packs the phase changes. ``at`` holds their event numbers."""
     changes = columns.execution.derive(phase_changes)
     if changes is None:
         return None
@@ -81,17 +83,19 @@ def phases(columns: Columns) -> dict[str, Any] | None:
 
 
 def fault_rows(execution: Execution) -> Rows:
-    """The first `MOST_FAULTS` faults, crashes and restarts."""
+    """The first `MAX_FAULTS` faults, crashes and restarts."""
     numbering = execution.derive(Numbering)
-    return numbering.rows[np.sort(numbering.place[execution.trace.is_kind(*FAULTS)])[:MOST_FAULTS]]
+    return numbering.rows[np.sort(numbering.position[execution.trace.is_kind(*FAULTS)])[:MAX_FAULTS]]
 
 
 def faults(columns: Columns) -> dict[str, Any]:
-    """Faults, by the numbers of the events where they began and ended.
+    """The faults, each with the numbers of the events at which it started and ended.
 
-    A crash lasts until the restart of its process; a fault event is a moment, unless its name says that it begins a
-    state that a later one ends (``partition`` and ``heal``, ``slow`` and ``slow-end``, ``start-x`` and ``stop-x``).
-    ``end`` is None where nothing ended it.
+    A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts a state that a
+    later
+    event ends (``partition`` and ``heal``, ``slow`` and ``slow-end``, ``start-x`` and ``stop-x``). ``end`` is None if
+    the
+    fault never ended.
     """
     trace = columns.trace
     name, victim, groups = trace.get("name"), trace.get("fault.process"), trace.lists("fault.groups")
@@ -99,8 +103,8 @@ def faults(columns: Columns) -> dict[str, Any]:
     pending: dict[tuple[str, str], dict[str, Any]] = {}
     chosen = columns.number[columns.execution.derive(fault_rows)].tolist()
     rows = {at: int(columns.rows[at]) for at in chosen}
-    told = {str(name.at(row)) for row in rows.values() if name is not None and trace.kind[row] == Kind.FAULT}
-    ended = {state for begins, state in map(_fault, told) if begins is False}
+    fault_names = {str(name.at(row)) for row in rows.values() if name is not None and trace.kind[row] == Kind.FAULT}
+    ended = {state for begins, state in map(_parse_fault_name, fault_names) if begins is False}
     for at, row in rows.items():
         kind = Kind(trace.kind[row])
         process = trace.processes[trace.process[row]]
@@ -108,7 +112,7 @@ def faults(columns: Columns) -> dict[str, Any]:
         if kind is Kind.FAULT:
             what = str(name.at(row) or what) if name is not None else what
             process = str(victim.at(row) or "") if victim is not None else ""
-            begins, state = _fault(what)
+            begins, state = _parse_fault_name(what)
             if begins is None and state in ended:
                 begins = True
             if groups is not None and (sides := groups.at(row)):
@@ -125,13 +129,13 @@ def faults(columns: Columns) -> dict[str, Any]:
         if begins:
             pending[process, state] = span
     omitted = int(trace.is_kind(*FAULTS).sum()) - len(chosen)
-    for span in pending.values() if omitted else ():  # one of those that are left out may have ended it
+    for span in pending.values() if omitted else ():  # An omitted event may have ended it.
         span["end"] = chosen[-1]
     return {"spans": [{key: plain(v) for key, v in span.items()} for span in spans], "omitted": omitted}
 
 
-def _fault(name: str) -> tuple[bool | None, str]:
-    """Whether a fault's name says that it begins (True) or ends (False) a state, or neither (None); and which state."""
+def _parse_fault_name(name: str) -> tuple[bool | None, str]:
+    """Whether the fault starts a state (True), ends one (False) or does neither (None), and which state."""
     word = name.lower().rpartition(".")[2].replace("_", "-").lstrip(":")
     if word == "heal" or (word.endswith("partition") and not word.startswith(("start", "stop", "begin", "end"))):
         return word != "heal", "partition"

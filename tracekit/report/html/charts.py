@@ -1,6 +1,6 @@
-"""Charts of a run in numbers, as figures of Plotly: for the page, and for notebooks, ``latency(execution).show()``.
+"""Charts of a run as Plotly figures, for the report and for notebooks: ``latency(execution).show()``.
 
-Points name their event in ``customdata``. Texts of a trace are escaped, since Plotly understands some markup.
+Each point names its event in ``customdata``. Strings from the trace are escaped, because Plotly interprets some markup.
 """
 
 from __future__ import annotations
@@ -26,49 +26,49 @@ if TYPE_CHECKING:
     from plotly.graph_objects import Figure
 
 
-MOST = 400
-"""Points of one colour, and steps of one line."""
-COLOURS = 8
-PROCESSES = 20
-PAIRS = 30
+MAX_POINTS = 400
+"""Maximum points per colour, and steps per line."""
+MAX_COLOURS = 8
+MAX_PROCESSES = 20
+MAX_PAIRS = 30
 SECONDS = {"tickformat": "~s", "ticksuffix": "s"}
-"""An axis of seconds: ``20ms``, ``1.5s``."""
+"""The format of an axis in seconds: ``20ms``, ``1.5s``."""
 
 
 def charts(execution: Execution) -> list[Figure]:
-    """Those for which something is recorded."""
+    """All charts for which the run has data."""
     figures = (draw(execution) for draw in (latency, staleness, messages, progress, offsets, drift))
     return [figure for figure in figures if figure is not None]
 
 
 def latency(execution: Execution) -> Figure | None:
-    """How long answered operations took, in seconds, by when they began. Of many, the slowest of each moment."""
+    """The latency of successful operations in seconds, by start time. Of many, the slowest per interval is shown."""
     times, operations = execution.derive(Times), execution.operations
     begun, ended = operations.invoke, operations.completion
     known = (operations.outcome == Outcome.OK) & (begun >= 0) & times.present[begun] & times.present[ended]
     if times.unit != "ns" or not known.any():
         return None
     f = operations.f.values.astype(np.int64) if operations.f is not None else np.zeros(len(begun), np.int64)
-    often = np.bincount(f[known])
+    frequency = np.bincount(f[known])
     dots = []
-    for code in order_by(-often)[:COLOURS].tolist():
-        of = np.flatnonzero(known & (f == code))
-        if len(of):
-            name = str(operations.f.at(int(of[0]))) if operations.f is not None else "operations"
-            took = times.values[ended[of]] - times.values[begun[of]]
-            dots.append(_dots(execution, begun[of], took / 1e9, name))
+    for code in order_by(-frequency)[:MAX_COLOURS].tolist():
+        matching = np.flatnonzero(known & (f == code))
+        if len(matching):
+            name = str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
+            latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
+            dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
     return _over_time("How long operations took", times, dots, SECONDS)
 
 
 def staleness(execution: Execution) -> Figure | None:
-    """For how long, at least, what a read returned had been replaced when the read began, in seconds."""
+    """For each stale read, a lower bound in seconds on how long its value had been overwritten when it started."""
     times = execution.derive(Times)
     comparable = execution.operations.real_time.skew_ns is not None
     if times.unit != "ns" or not applies(execution) or not comparable:
         return None
-    found = execution.derive(staleness_of)
-    known = found.behind_ns >= 0
-    begun, behind = found.begun(found.reads[found.stale])[known], found.behind_ns[known]
+    measured = execution.derive(staleness_of)
+    known = measured.behind_ns >= 0
+    begun, behind = measured.begun(measured.reads[measured.stale])[known], measured.behind_ns[known]
     if not len(begun):
         return None
     dots = _dots(execution, begun, behind / 1e9, "stale reads")
@@ -76,7 +76,7 @@ def staleness(execution: Execution) -> Figure | None:
 
 
 def messages(execution: Execution) -> Figure | None:
-    """A heat map: how many messages went from whom to whom, between the busiest processes."""
+    """A heat map of the number of messages between each pair of the busiest processes."""
     names, process = execution.trace.processes, execution.trace.process
     edges = execution.happens_before.edges()
     n = len(names)
@@ -84,20 +84,20 @@ def messages(execution: Execution) -> Figure | None:
         return None
     ends = process[np.stack([edges.sources, edges.targets])]
     total = np.bincount(ends.ravel(), minlength=n)
-    busy = np.sort(order_by(-total)[: min(PROCESSES, np.count_nonzero(total))])
+    busy = np.sort(order_by(-total)[: min(MAX_PROCESSES, np.count_nonzero(total))])
     sender, receiver = (axis.ravel() for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij"))
     source, target = np.searchsorted(busy, ends[:, isin(ends, busy).all(axis=0)])
-    many = np.bincount(source * len(busy) + target, minlength=len(busy) ** 2)
-    some = many > 0
-    labels = [_safe(names[p], 12) for p in busy.tolist()]
-    shades = [f"rgba(30, 120, 220, {0.08 + 0.62 * value / many.max():.2f})" for value in many[some].tolist()]
+    counts = np.bincount(source * len(busy) + target, minlength=len(busy) ** 2)
+    used = counts > 0
+    labels = [_label(names[p], 12) for p in busy.tolist()]
+    shades = [f"rgba(30, 120, 220, {0.08 + 0.62 * value / counts.max():.2f})" for value in counts[used].tolist()]
     cells = {
-        "type": "bar", "x": receiver[some], "y": np.ones(some.sum(), np.int64), "base": sender[some] - 0.5, "width": 1,
-        "marker": {"color": shades}, "text": [f"{value:,}" for value in many[some].tolist()], "textposition": "inside",
-        "insidetextanchor": "middle", "textangle": 0, "hoverinfo": "text",
+        "type": "bar", "x": receiver[used], "y": np.ones(used.sum(), np.int64), "base": sender[used] - 0.5, "width": 1,
+        "marker": {"color": shades}, "text": [f"{value:,}" for value in counts[used].tolist()],
+        "textposition": "inside", "insidetextanchor": "middle", "textangle": 0, "hoverinfo": "text",
         "hovertext": [
             f"{labels[a]} to {labels[b]}: {count(value, 'message')}"
-            for a, b, value in zip(sender[some].tolist(), receiver[some].tolist(), many[some].tolist(), strict=True)
+            for a, b, value in zip(sender[used].tolist(), receiver[used].tolist(), counts[used].tolist(), strict=True)
         ],
     }  # fmt: skip
     ticks = {"tickvals": list(range(len(busy))), "ticktext": labels, "showgrid": False, "zeroline": False}
@@ -108,7 +108,7 @@ def messages(execution: Execution) -> Figure | None:
 
 
 def progress(execution: Execution) -> Figure | None:
-    """How far each process has come in what its family counts (`Vocabulary.progress`): the commit index of Raft."""
+    """The progress of each process over time (`Vocabulary.progress`), such as Raft's commit index."""
     trace, times, program = execution.trace, execution.derive(Times), execution.program_order
     fields = [v.progress for v in vocabularies().values() if v.progress]
     name = next((field for field in fields if field in trace), "")
@@ -120,40 +120,40 @@ def progress(execution: Execution) -> Figure | None:
         rows = program.of_process(code)
         rows = rows[column.present[rows] & times.present[rows]]
         rows = rows[np.flatnonzero(np.diff(column.values[rows], prepend=-1))]
-        if len(rows) and len(lines) < PROCESSES:
-            rows = rows[np.unique(np.linspace(0, len(rows) - 1, MOST).astype(np.int64))]
+        if len(rows) and len(lines) < MAX_PROCESSES:
+            rows = rows[np.unique(np.linspace(0, len(rows) - 1, MAX_POINTS).astype(np.int64))]
             line = _dots(execution, rows, column.values[rows], process)
             lines.append(line | {"mode": "lines", "line": {"shape": "hv"}})
     return _over_time(f"Progress of each process: {name}", times, lines, {}) if lines else None
 
 
 def offsets(execution: Execution) -> Figure | None:
-    """Between which bounds the difference of two clocks lay when the run began, by the messages between them."""
+    """Bounds on the offset between each pair of clocks at the start of the run, derived from their messages."""
     bounds = [
         (name, float(line.offset_ns[0]) / 1e9, float(line.offset_ns[1]) / 1e9)
-        for name, line in execution.derive(_lines)
+        for name, line in execution.derive(_clock_lines)
         if line.offset_ns[0] is not None and line.offset_ns[1] is not None
     ]
     return _ranges("How far clocks were apart at the beginning: bounds", bounds, SECONDS)
 
 
 def drift(execution: Execution) -> Figure | None:
-    """Between which bounds one clock ran faster than another, in parts per million."""
+    """Bounds on how much faster one clock ran than another, in parts per million."""
     bounds = [
         (name, 1e6 * (float(line.rate[0]) - 1), 1e6 * (float(line.rate[1]) - 1))
-        for name, line in execution.derive(_lines)
+        for name, line in execution.derive(_clock_lines)
         if line.rate[1] is not None
     ]
     return _ranges("How much faster the second clock ran: bounds", bounds, {"ticksuffix": " ppm"})
 
 
-def _lines(execution: Execution) -> list[tuple[str, Any]]:
-    """What messages tell of pairs of clocks, those with most messages first; those that fit no line are left out."""
+def _clock_lines(execution: Execution) -> list[tuple[str, Any]]:
+    """The linear bounds on each pair of clocks, busiest pair first. Pairs that fit no line are left out."""
     names = execution.trace.processes
     readings = Readings.of(execution.trace, execution.happens_before)
-    pairs = readings.pairs(order_by(-readings.exchanges)[:PAIRS])
-    told = [(f"{_safe(names[p.first], 12)}, {_safe(names[p.second], 12)}", p.line) for p in pairs]
-    return [(name, line) for name, line in told if line is not None]
+    pairs = readings.pairs(order_by(-readings.exchanges)[:MAX_PAIRS])
+    lines = [(f"{_label(names[p.first], 12)}, {_label(names[p.second], 12)}", p.line) for p in pairs]
+    return [(name, line) for name, line in lines if line is not None]
 
 
 def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, Any]) -> Figure | None:
@@ -173,18 +173,20 @@ def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, 
 
 
 def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) -> dict[str, Any]:
-    """Points by the time of their rows; of many, the highest of each of `MOST` equal stretches of time."""
+    """Plots the rows by time. If there are too many, keeps the highest in each of `MAX_POINTS` equal intervals."""
     times = execution.derive(Times)
-    moment = (times.values[rows] - times.origin) / 1e9
-    chosen = order_by(moment)
-    if len(chosen) > MOST:
-        stretch = np.minimum(MOST * (moment - moment.min()) / (np.ptp(moment) or 1), MOST - 1).astype(np.int64)
-        chosen = order_by(stretch, height)
-        chosen = chosen[np.flatnonzero(np.diff(stretch[chosen], append=MOST))]
+    seconds = (times.values[rows] - times.origin) / 1e9
+    chosen = order_by(seconds)
+    if len(chosen) > MAX_POINTS:
+        interval = np.minimum(MAX_POINTS * (seconds - seconds.min()) / (np.ptp(seconds) or 1), MAX_POINTS - 1).astype(
+            np.int64
+        )
+        chosen = order_by(interval, height)
+        chosen = chosen[np.flatnonzero(np.diff(interval[chosen], append=MAX_POINTS))]
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]
     return {
-        "type": "scatter", "mode": "markers", "name": _safe(name, 24), "x": moment[chosen], "y": height[chosen],
-        "customdata": events, "text": [_safe(event, 60) for event in events], "hovertemplate": "%{text}: %{y}",
+        "type": "scatter", "mode": "markers", "name": _label(name, 24), "x": seconds[chosen], "y": height[chosen],
+        "customdata": events, "text": [_label(event, 60) for event in events], "hovertemplate": "%{text}: %{y}",
     }  # fmt: skip
 
 
@@ -199,7 +201,7 @@ def _figure(title: str, traces: list[dict[str, Any]], **layout: Any) -> Figure:
     return Figure(traces, {"title": {"text": title}, "barmode": "overlay", "template": "none", **layout})
 
 
-def _safe(text: object, longest: int) -> str:
-    """The text, as Plotly shows it: without its markup."""
+def _label(text: object, longest: int) -> str:
+    """Shortens a string and escapes Plotly's markup in it."""
     shown = visible(str(text)[: longest + 1])
     return html.escape(shown if len(shown) <= longest else f"{shown[: longest - 1]}…", quote=False)

@@ -1,7 +1,7 @@
-"""Every event of a run, packed for the page: who, what and when, messages, operations, and all that was recorded.
+"""Packs the events of a run for the page: process, kind, time, messages, operations and all recorded fields.
 
-The page counts events in one order of all, causes first (`axis.in_order`): an event's number is its place there. What
-is recorded of events is packed process after process, since neighbours at a process resemble each other.
+An event's number is its position in one total order that respects causality (`axis.in_order`). Recorded fields are
+packed process by process, because consecutive events of a process are similar and compress well.
 """
 
 from __future__ import annotations
@@ -22,16 +22,16 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 
-WORDED = 6_000
-"""Events that are told in words; the page makes words of its own for the others, from their names."""
-AROUND = 150
-"""Events told in words on either side of one that a finding names."""
-MOST_LISTS = 40_000
-"""Events of which lists are carried: they are texts, one by one."""
-FAST = 1_000_000
-"""Columns of larger numbers may be clocks, which move with time: then only how far they are from it is packed."""
-FIRST = ("name", "f", "key", "value", "message", "peer")
-"""Columns that the picture itself needs; they are packed before others."""
+MAX_DESCRIBED = 6_000
+"""Maximum events that come with a description. The page describes the others itself, from their names."""
+DESCRIBED_AROUND = 150
+"""How many events on either side of a finding's event get a description."""
+MAX_LISTS = 40_000
+"""A list column is omitted if more events than this have it, because each list is packed as a string."""
+CLOCK_RANGE = 1_000_000
+"""A column with a larger range may be a clock, so its difference from the event's time is tried too."""
+ESSENTIAL_FIELDS = ("name", "f", "key", "value", "message", "peer")
+"""Columns that the diagram needs. They are packed before the others."""
 
 
 class Columns:
@@ -39,11 +39,12 @@ class Columns:
 
     Parameters
     ----------
-    part: which of them, if not all.
+    part: the events to include, or None for all.
 
     Attributes
     ----------
-    rows: the trace's row of each number; number: the number of each row, -1 outside of the part.
+    rows: the trace row of each event number.
+    number: the event number of each row, or -1 outside the part.
     by_process: the same rows in program order.
     """
 
@@ -57,24 +58,25 @@ class Columns:
         self.by_process = program[self.number[program] >= 0]
 
     def of(self, event: str) -> int | None:
-        """The number of an event by its public name; None where the page has none of that name."""
+        """The number of the event with this public name, or None if it is not on the page."""
         row = self.whole.row_of(event)
         return None if row is None or self.number[row] < 0 else int(self.number[row])
 
-    def packed(self, named: Iterable[int], room: int) -> dict[str, Any]:
-        """All that the page needs.
+    def pack(self, named: Iterable[int], room: int) -> dict[str, Any]:
+        """Packs everything that the page needs about the events.
 
         Parameters
         ----------
-        named: numbers of events that findings name: those around them are told in words.
-        room: how many characters it may take, about; what does not fit is left out, smallest use first, and named.
+        named: the numbers of the events that findings name. The events around them get a description.
+        room: the approximate size limit in characters. Fields that do not fit are omitted, least useful first, and
+            listed.
         """
         trace, rows, program = self.trace, self.rows, self.execution.program_order
         packed: dict[str, Any] = {
             "count": len(rows),
             "process": numbers(trace.process[rows]),
             "kind": numbers(trace.kind[rows]),
-            "time": numbers(self.times.since(rows) if self.times.name else self.whole.place[rows]),
+            "time": numbers(self.times.since(rows) if self.times.name else self.whole.position[rows]),
             "untimed": numbers(np.flatnonzero(~self.times.present[rows])),
             **self._messages(),
             **self._operations(),
@@ -82,20 +84,20 @@ class Columns:
         if self.part or not program.counted:
             packed["seq"] = numbers(trace.seq[self.by_process])
         if self.part:
-            packed["place"] = numbers(self.whole.place[rows])
+            packed["place"] = numbers(self.whole.position[rows])
             packed["rank"] = numbers(program.index[self.by_process])
             packed["stretches"] = numbers(self.number[self.part.stretches.ravel()])
-        packed["words"] = self._words(named)
+        packed["words"] = self._descriptions(named)
         left = room - sum(map(size, packed.values()))
         packed["fields"], packed["omitted"] = self._fields(left)
         return packed
 
     def _messages(self) -> dict[str, Any]:
-        """Messages as they arrive: the number of the receive, and how many events before it was the send."""
+        """The messages in order of arrival: the number of each receive, and its distance from the send."""
         edges = self.execution.happens_before.edges()
         messages = self.execution.messages
         sent, received = self.number[edges.sources], self.number[edges.targets]
-        forward = np.flatnonzero((sent >= 0) & (sent < received))  # a cycle of messages has others
+        forward = np.flatnonzero((sent >= 0) & (sent < received))  # A cycle of messages also has backward edges.
         forward = forward[order_by(received[forward])]
         marks = {"lost": messages.undelivered, "unsent": messages.orphans, "ambiguous": messages.ambiguous}
         return {
@@ -106,12 +108,12 @@ class Columns:
         }
 
     def _among(self, rows: Rows) -> dict[str, Any]:
-        """The numbers of those rows that the page has, ascending."""
-        found = np.sort(self.number[rows])
-        return numbers(found[found >= 0])
+        """The sorted event numbers of those rows that are on the page."""
+        selected = np.sort(self.number[rows])
+        return numbers(selected[selected >= 0])
 
     def _operations(self) -> dict[str, Any]:
-        """Operations as they are invoked, and how many events later each is completed; 0: never."""
+        """The operations in order of invocation, each with the distance to its completion (0 if it has none)."""
         if not bool(self.trace.is_kind(Kind.INVOKE).any()):
             return {"invoked": numbers(self.rows[:0]), "lasts": numbers(self.rows[:0])}
         operations = self.execution.operations
@@ -122,26 +124,26 @@ class Columns:
         order = order_by(self.number[invoke])
         return {"invoked": numbers(self.number[invoke][order]), "lasts": numbers(np.maximum(lasts, 0)[order])}
 
-    def _words(self, named: Iterable[int]) -> dict[str, Any]:
-        """What events did, in words."""
+    def _descriptions(self, named: Iterable[int]) -> dict[str, Any]:
+        """The descriptions of the events."""
         n = len(self.rows)
-        if n <= WORDED:
+        if n <= MAX_DESCRIBED:
             chosen = np.arange(n)
         else:
-            around = [np.arange(max(0, at - AROUND), min(n, at + AROUND)) for at in named]
-            chosen = np.unique(np.concatenate([np.empty(0, np.int64), *around[: WORDED // AROUND]]))
-        found: dict[str, int] = {}
+            around = [np.arange(max(0, at - DESCRIBED_AROUND), min(n, at + DESCRIBED_AROUND)) for at in named]
+            chosen = np.unique(np.concatenate([np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]))
+        code_of: dict[str, int] = {}
         codes = np.empty(len(chosen), np.int64)
         for k, row in enumerate(self.rows[chosen].tolist()):
             text = describe(self.trace.fields(row), Kind(self.trace.kind[row]).label)
-            codes[k] = found.setdefault(text, len(found))
-        return {"at": numbers(chosen), **texts(list(found), codes)}
+            codes[k] = code_of.setdefault(text, len(code_of))
+        return {"at": numbers(chosen), **texts(list(code_of), codes)}
 
     def _fields(self, room: int) -> tuple[list[dict[str, Any]], list[str]]:
-        """Columns as they were recorded, and the names of those that did not fit."""
+        """The packed columns, and the names of those that did not fit."""
         columns = self.trace.columns
-        order = sorted(columns, key=lambda name: (isinstance(columns[name], ListColumn), name not in FIRST))
-        found: list[dict[str, Any]] = []
+        order = sorted(columns, key=lambda name: (isinstance(columns[name], ListColumn), name not in ESSENTIAL_FIELDS))
+        packed: list[dict[str, Any]] = []
         omitted: list[str] = []
         masks: dict[bytes, int] = {}
         for name in order:
@@ -152,23 +154,23 @@ class Columns:
             if column is None or size(column) > room:
                 omitted.append(name)
                 continue
-            mask = np.packbits(present).tobytes()  # the events of a protocol record the same fields, mostly
+            mask = np.packbits(present).tobytes()  # A protocol's events mostly record the same fields.
             shared = masks.get(mask)
             column |= {"name": name}
             if shared is not None:
                 column["with"] = shared
             elif not present.all():
-                masks[mask] = len(found)
+                masks[mask] = len(packed)
                 column["places"] = numbers(np.flatnonzero(present))
             room -= size(column) + (size(column["places"]) if "places" in column else 0)
-            found.append(column)
-        return found, omitted
+            packed.append(column)
+        return packed, omitted
 
-    def _field(self, column: AnyColumn, places: Rows) -> dict[str, Any] | None:
-        """The values of one column at some places in program order; None where they are too many to be texts."""
-        rows = self.by_process[places]
+    def _field(self, column: AnyColumn, positions: Rows) -> dict[str, Any] | None:
+        """Packs one column at these positions in program order. Returns None if it has too many lists."""
+        rows = self.by_process[positions]
         if isinstance(column, ListColumn):
-            if len(rows) > MOST_LISTS:
+            if len(rows) > MAX_LISTS:
                 return None
             listed = [
                 json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":")) for row in rows.tolist()
@@ -176,24 +178,24 @@ class Columns:
             distinct = list(dict.fromkeys(listed))
             codes = {text: code for code, text in enumerate(distinct)}
             return {**texts(distinct, np.array([codes[text] for text in listed], np.int64)), "list": True}
-        found = _scalars(column, rows)
-        if column.values.dtype != np.int64 or self.times.unit != "ns" or found.get("top", 0) < FAST:
-            return found
-        since = numbers(column.values[rows] - self.times.since(rows))  # another clock of the run
-        return {**since, "moving": True} if size(since) < size(found) else found
+        packed = _scalars(column, rows)
+        if column.values.dtype != np.int64 or self.times.unit != "ns" or packed.get("top", 0) < CLOCK_RANGE:
+            return packed
+        since = numbers(column.values[rows] - self.times.since(rows))  # The column may be another clock.
+        return {**since, "moving": True} if size(since) < size(packed) else packed
 
 
 def _scalars(column: Column, rows: Rows) -> dict[str, Any]:
     values = column.values[rows]
     if column.texts is not None:
-        return texts(_Texts(column), values)
+        return texts(_LazyStrings(column), values)
     if values.dtype == np.float64:
         return floats(values)
     return {**numbers(values.astype(np.int64)), **({"flag": True} if values.dtype == np.bool_ else {})}
 
 
-class _Texts(list[str]):
-    """A column's texts, read one by one: mostly few of them are used."""
+class _LazyStrings(list[str]):
+    """A column's strings, read on demand because usually few of them are needed."""
 
     def __init__(self, column: Column) -> None:
         super().__init__()

@@ -1,5 +1,4 @@
-"""What a page says of one analysis: articles for people, and for the picture the events with those that findings
-name."""
+"""The content of one analysis's page: articles for the reader, and events and findings for the diagram."""
 
 from __future__ import annotations
 
@@ -14,6 +13,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import code_of, facts_of
+from tracekit.base.words import count
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
@@ -25,7 +26,7 @@ from tracekit.report.html.bands import faults, phases
 from tracekit.report.html.charts import charts
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
-from tracekit.report.html.packing import plain, shorten, squeezed
+from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.terminal import causes_first, extent, measured
 from tracekit.results import CheckResult, Result, Verdict, Violation
@@ -33,14 +34,14 @@ from tracekit.rules.check import Check
 from tracekit.trace.schema import Kind
 
 SIZE = 12_000_000
-"""Characters that a page takes at most, about."""
-LEAST, AMPLE = 8, 24
-"""Characters that an event needs for its main fields, and for all of them with room to spare."""
-FEWEST = 2_000
-"""Events that a page holds however small it should be."""
-PROCESSES = 40
+"""The approximate maximum size of a page, in characters."""
+MIN_EVENT_SIZE, AMPLE_EVENT_SIZE = 8, 24
+"""Characters per event: enough for its main fields, and ample for all of them."""
+MIN_EVENTS = 2_000
+"""A page holds at least this many events, whatever its size limit."""
+MAX_PROCESSES = 40
 LISTED, SMALL_RUN, BUDGET_S = 100, 20_000, 2.0
-"""A page lists so many violations of a required check, in a run of at most so many events, within this budget."""
+"""Limits for listing more violations of a required check: how many, in runs of up to what size, and in what time."""
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
@@ -48,12 +49,12 @@ ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABL
 
 @immutable_value
 class Article:
-    """One finding: a violation, or a check that has none.
+    """One finding: a violation, or a check without violations.
 
     Attributes
     ----------
-    id: its address within the page: ``raft.commit-current-term/1``.
-    number: of the violation among those of the check, from 1.
+    id: its anchor in the page, such as ``raft.commit-current-term/1``.
+    number: the violation's number within its check, counted from 1.
     """
 
     id: str
@@ -64,12 +65,12 @@ class Article:
 
     @property
     def story(self) -> Violation | None:
-        """What is shown: the violation, or what would be one if nothing explained it."""
+        """The violation to show, or else the first suspected one."""
         return self.violation or next(iter(self.check.suspected), None)
 
     @property
     def sentences(self) -> tuple[str, str]:
-        """What happened, and what else there is to say: the rule, mostly."""
+        """The sentence that says what happened, and the rest, which is usually the rule."""
         return sentences(self.story.summary if self.story else self.about.summary if self.about else "")
 
 
@@ -78,8 +79,8 @@ class Report:
 
     Parameters
     ----------
-    prefix: of all addresses, where a page has several results.
-    compared: where the page compares two runs: how they differ, and which of them this is.
+    prefix: a prefix for all anchors, if the page has several results.
+    compared: if the page compares two runs, their divergence and the index of this run.
     """
 
     def __init__(
@@ -89,21 +90,21 @@ class Report:
 
     @cached_property
     def articles(self) -> list[Article]:
-        """Required violations first, then what is unknown, then everything else."""
+        """All articles: required violations first, then unknown verdicts, then the rest."""
         known = checks()
-        found: list[Article] = []
-        results = causes_first(map(self._extended, self.result.checks))
+        articles: list[Article] = []
+        results = causes_first(map(self._list_more_violations, self.result.checks))
         for check in sorted(results, key=lambda c: (not c.required, ORDER.index(c.verdict))):
             about = known.get(check.check)
             listed = [
                 Article(f"{self.prefix}{check.check}/{k}", check, about, violation, k)
                 for k, violation in enumerate(check.violations, 1)
             ]
-            found += listed or [Article(f"{self.prefix}{check.check}", check, about)]
-        return found
+            articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
+        return articles
 
-    def _extended(self, check: CheckResult) -> CheckResult:
-        """With more violations described, where it is cheap to run the check again. A user's monitor runs only once."""
+    def _list_more_violations(self, check: CheckResult) -> CheckResult:
+        """Reruns the check to describe more violations, if that is cheap. A user's monitor is never run twice."""
         trace, options, listed = self.execution.trace, self.execution.options, len(check.violations)
         cut_short = options.listed == listed < min(check.violations_total, LISTED)
         if not (cut_short and check.required and check.check in checks() and len(trace) <= SMALL_RUN):
@@ -114,34 +115,34 @@ class Report:
         return replace(check, violations=again.violations) if same else check
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
-        """The first article of each check with a verdict."""
+        """The first article of each check that has this verdict."""
         return [
             a for a in self.articles if a.number == 1 and a.check.required is required and a.check.verdict == verdict
         ]
 
     @property
     def requests(self) -> dict[str, Article]:
-        """The waterfalls, by their names in the menu."""
+        """The articles with a waterfall, by their name in the menu."""
         return {REQUESTS[a.check.check]: a for a in self.articles if a.check.check in REQUESTS and a.story}
 
     @cached_property
     def leading(self) -> list[Article]:
-        """What the page opens with, before the run: the waterfalls, unless a rule is broken."""
+        """The articles that come before the run: the waterfalls, unless a rule is violated."""
         return [] if self.result.verdict is Verdict.VIOLATED else list(self.requests.values())
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether nothing is wrong or undecided, so that the run itself is what there is to see."""
+        """Whether the page opens with the run itself, because nothing is violated or unknown."""
         return self.result.verdict is Verdict.HOLDS or not self.result.required
 
     @cached_property
     def headline(self) -> str:
-        """The verdict's reason in one line."""
+        """The reason for the verdict, in one line."""
         return headline(self.result)
 
     @cached_property
     def measured(self) -> list[tuple[str, str]]:
-        """Facts beside the verdict, in the words of the terminal."""
+        """The measurements, worded as in the terminal."""
         return measured(self.result)
 
     @property
@@ -153,41 +154,43 @@ class Report:
 
     @property
     def examined(self) -> str:
-        """How much the required checks looked at."""
+        """How much the required checks examined."""
         return extent(self.result.required)
 
     @cached_property
     def processes(self) -> list[dict[str, Any]]:
-        """The lanes in numbers, for those who cannot see them: a row for each of the first processes."""
+        """A text alternative to the lanes: a row of counts for each of the first processes."""
         trace = self.execution.trace
         kinds = {"sends": Kind.SEND, "receives": Kind.RECEIVE, "operations": Kind.INVOKE, "crashes": Kind.CRASH}
         chosen = {"events": trace.process} | {word: trace.process[trace.kind == kind] for word, kind in kinds.items()}
-        counts = {word: np.bincount(codes, minlength=PROCESSES) for word, codes in chosen.items() if len(codes)}
+        counts = {word: np.bincount(codes, minlength=MAX_PROCESSES) for word, codes in chosen.items() if len(codes)}
         return [
             {"process": shorten(name, 40)} | {word: int(counted[code]) for word, counted in counts.items()}
-            for code, name in enumerate(trace.processes[:PROCESSES])
+            for code, name in enumerate(trace.processes[:MAX_PROCESSES])
         ]
 
     @cached_property
     def charts(self) -> str:
-        """Figures of the run in numbers, packed; empty where nothing is recorded for any."""
+        """The packed charts, or an empty string if the run has data for none."""
         figures = [figure.to_json() for figure in charts(self.execution)]
-        return squeezed(f"[{','.join(figures)}]".encode()) if figures else ""
+        return compress(f"[{','.join(figures)}]".encode()) if figures else ""
 
     def data(self, size: int = SIZE, asked: Sequence[str] = ()) -> dict[str, Any]:
-        """Everything that the picture needs (``page.schema.json``), in about so many characters. O(n) by columns.
+        """Everything that the diagram needs (``page.schema.json``), in about `size` characters. O(n), vectorized.
 
-        asked: events whose surroundings it must have, if there is no room for the whole run.
+        asked: events whose surroundings must be included if the whole run does not fit.
         """
         execution = self.execution
-        fits = len(execution.trace) <= max(FEWEST, size // LEAST)
-        part = None if fits else part_of(execution, max(FEWEST, size // AMPLE), self._named(), asked)
+        fits = len(execution.trace) <= max(MIN_EVENTS, size // MIN_EVENT_SIZE)
+        part = (
+            None if fits else part_of(execution, max(MIN_EVENTS, size // AMPLE_EVENT_SIZE), self._named_events(), asked)
+        )
         columns = Columns(execution, part)
         findings = {article.id: _finding(article, columns) for article in self.articles}
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
-        told = [number for number in map(columns.of, asked) if number is not None]
-        told += [step["event"] for finding in findings.values() for step in finding["steps"]]
+        named = [number for number in map(columns.of, asked) if number is not None]
+        named += [step["event"] for finding in findings.values() for step in finding["steps"]]
         times = columns.times
         data = {
             "processes": list(execution.trace.processes),
@@ -204,29 +207,29 @@ class Report:
             "charts": self.charts,
             "show": f"tracekit show {shlex.quote(self.result.trace.path or 'TRACE')}",
         }
-        return data | {"events": columns.packed(told, size - len(str(data)))}
+        return data | {"events": columns.pack(named, size - len(str(data)))}
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
-        """A text in pieces, and whether each is the name of an event."""
+        """Splits a string into pieces, each with a flag that says whether it names an event."""
         row_of = self.execution.derive(Numbering).row_of
         return [(piece, k % 2 == 1 and row_of(piece) is not None) for k, piece in enumerate(EVENT.split(text))]
 
-    def _named(self) -> list[str]:
+    def _named_events(self) -> list[str]:
         named = [event.event for a in self.articles if a.story for event in a.story.events]
         named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
-        named += [event for check in self.result.checks for event, _ in _doubts(check.facts)]
+        named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
         return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
 
 
 def _difference(divergence: Divergence, side: int, columns: Columns) -> dict[str, Any]:
-    """Where this run leaves the other one, as a finding."""
+    """The point where this run diverges from the other, in the form of a finding."""
     steps = [{"event": columns.of(s.event), "label": plain(s.text), "message": None} for s in divergence.steps(side)]
     moment = {"picture": "beginning", "cut": dict(divergence.common)}
     return {"verdict": "differs", "required": False, "steps": steps, "moment": moment}
 
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
-    """The steps of a finding by the numbers of their events; those that the trace does not have are left out."""
+    """A finding with its steps as event numbers. Steps that are not on the page are left out."""
     violation, steps = article.story, list[dict[str, Any]]()
     for step in violation.steps if violation else ():
         message = [columns.of(event) for event in step.message or ()]
@@ -238,35 +241,46 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
         )  # fmt: skip
     if violation is None and article.check.verdict is Verdict.UNKNOWN:
         steps = [
-            {"event": columns.of(event), "label": text, "message": None} for event, text in _doubts(article.check.facts)
+            {"event": columns.of(event), "label": text, "message": None}
+            for event, text in _undecided_range(article.check.facts)
         ]
     return {
         "verdict": str(article.check.verdict),
         "required": article.check.required,
         "steps": [step for step in steps if step["event"] is not None],
-        "moment": plain(dict(violation.moment), sys.maxsize) if violation and violation.moment else None,
+        "moment": _picture(violation.moment) if violation and violation.moment else None,
     }
 
 
-def _doubts(facts: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
-    """Between which events a search gave up, where it says so."""
+def _picture(moment: Mapping[str, Any]) -> Any:
+    """The data of a family's picture. Its ties get their code and facts, so that no script has to read a sentence."""
+    picture = dict(moment)
+    if "ties" in picture:
+        picture["ties"] = [
+            tie | {"code": code_of(tie["reason"]), "facts": dict(facts_of(tie["reason"]))} for tie in picture["ties"]
+        ]
+    return plain(picture, sys.maxsize)
+
+
+def _undecided_range(facts: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
+    """The events between which a search gave up, if the check reports them."""
     undecided = facts.get("undecided") or [{}]
     first = undecided[0] if isinstance(undecided, list) and isinstance(undecided[0], dict) else {}
     return [(first[end], text) for end, text in (("from", "undecided from here"), ("to", "to here")) if first.get(end)]
 
 
 def headline(result: Result) -> str:
-    """The verdict's reason in one line."""
+    """The reason for the verdict, in one line."""
     verdicts = [c.verdict for c in result.required if c.verdict is not Verdict.NOT_APPLICABLE]
-    wrong, undecided, total = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN), len(verdicts)
-    checks = f"{total} required check{'' if total == 1 else 's'}"
+    violated, undecided, total = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN), len(verdicts)
+    checks = count(total, "required check")
     if not total:
         return "no required check examined anything, so nothing is decided"
-    if not wrong and not undecided:
+    if not violated and not undecided:
         return f"{checks} hold{'s' if total == 1 else ''}: this recording contains no violation"
     doubt = f"{undecided} unknown" if undecided else ""
     return (
-        f"{wrong} of {checks} violated" + (f", {doubt}" if doubt else "")
-        if wrong
+        f"{violated} of {checks} violated" + (f", {doubt}" if doubt else "")
+        if violated
         else f"{undecided} of {checks} unknown"
     )

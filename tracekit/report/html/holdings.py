@@ -1,4 +1,4 @@
-"""Locks and leases as bands in the lanes of their holders."""
+"""Locks and leases, drawn as bands in their holders' lanes."""
 
 from __future__ import annotations
 
@@ -14,49 +14,49 @@ from tracekit.registry import checks
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
 
-FINE = 1000
-"""A lease runs out between two events, so its ends are given in so many parts of an event's number."""
+SUBDIVISIONS = 1000
+"""A lease expires between two events, so the ends of a band are given in fractions of an event number."""
 
 
 def holdings(columns: Columns) -> list[dict[str, Any]]:
-    """What each process says that it held; of one that does not say, what it was granted. O(n log n)."""
+    """The locks that each process recorded holding, or else those that it was granted. O(n log n)."""
     execution = columns.execution
     if not any(checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")):
         return []
     own, granted = execution.derive(held), execution.derive(decided)
     sources = (own, own.all.sure), (granted, granted.all.sure & ~isin(granted.all.holder, own.all.holder))
-    return [_packed(columns, found, wanted) for found, wanted in sources if wanted.any()]
+    return [_pack(columns, source, wanted) for source, wanted in sources if wanted.any()]
 
 
-def _packed(columns: Columns, found: Holdings, wanted: NDArray[np.bool_]) -> dict[str, Any]:
-    place, last = columns.whole.place, _ends(columns, found)
-    on_page = np.append(place[columns.rows], len(place))
-    first = place[found.locks.rows[found.all.at]]
+def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict[str, Any]:
+    position, last = columns.whole.position, _ends(columns, source)
+    on_page = np.append(position[columns.rows], len(position))
+    first = position[source.locks.rows[source.all.at]]
     start, end = np.interp([first, last], on_page, np.arange(len(on_page)))
-    has_lane, has_event = found.all.holder < len(columns.trace.processes), np.ceil(start) <= end
+    has_lane, has_event = source.all.holder < len(columns.trace.processes), np.ceil(start) <= end
     shown = np.flatnonzero(wanted & has_lane & has_event)
-    _, example, lock = np.unique(found.all.lock[shown], return_index=True, return_inverse=True)
+    _, example, lock = np.unique(source.all.lock[shown], return_index=True, return_inverse=True)
     return {
-        "locks": [shorten(found.locks.lock_name(at), 40) for at in found.all.at[shown[example]]],
+        "locks": [shorten(source.locks.lock_name(at), 40) for at in source.all.at[shown[example]]],
         "lock": numbers(lock),
-        "holder": numbers(found.all.holder[shown]),
-        "start": numbers(np.rint(start[shown] * FINE).astype(np.int64)),
-        "end": numbers(np.rint(end[shown] * FINE).astype(np.int64)),
+        "holder": numbers(source.all.holder[shown]),
+        "start": numbers(np.rint(start[shown] * SUBDIVISIONS).astype(np.int64)),
+        "end": numbers(np.rint(end[shown] * SUBDIVISIONS).astype(np.int64)),
         "open": numbers(np.isinf(last[shown]).astype(np.int64)),
     }
 
 
-def _ends(columns: Columns, found: Holdings) -> NDArray[np.float64]:
-    """Shape (holdings,): where in `Numbering` each ends at the earliest; infinite where nothing says so."""
-    place, times = columns.whole.place[found.locks.rows], columns.times
-    ends, n = found.ends[found.ends.renewed < 0], len(place)
-    at = np.where(ends.recorded, place[ends.at], np.inf)
-    if found.time.clock == times.name:
+def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
+    """Shape (holdings,): the earliest `Numbering` position at which each holding ends; infinite if unknown."""
+    position, times = columns.whole.position[source.locks.rows], columns.times
+    ends, n = source.ends[source.ends.renewed < 0], len(position)
+    at = np.where(ends.recorded, position[ends.at], np.inf)
+    if source.time.clock == times.name:
         clock = np.maximum.accumulate(times.since(columns.whole.rows))
         expiry = np.interp(ends.early - times.origin, clock, np.arange(n), right=n)
-        # Where clocks disagree, the events of the process that measures the lease decide.
-        expiry = np.clip(expiry, place[ends.since], np.where(ends.until >= 0, place[ends.until], n))
+        # If clocks disagree, the events of the process that times the lease take precedence.
+        expiry = np.clip(expiry, position[ends.since], np.where(ends.until >= 0, position[ends.until], n))
         at = np.where(np.abs(ends.early) < MAX_READING, expiry, at)
-    first = np.full(len(found), np.inf)
+    first = np.full(len(source), np.inf)
     np.minimum.at(first, ends.holding, at)
     return first

@@ -1,7 +1,7 @@
-"""Columns of numbers and texts as a page carries them: a byte or two a value, unpacked by ``static/packing.js``.
+"""Packs columns of numbers and strings into a byte or two per value. ``static/packing.js`` unpacks them.
 
-A column is its smallest value (``origin``) and, packed, what is added to it: the values themselves or their
-differences, whichever comes out smaller, as planes of bytes (all lowest ones first) compressed with gzip.
+A column is stored as its minimum (``origin``) and the offsets from it. Either the offsets or their differences are
+kept, whichever compresses better. They are split into byte planes, lowest byte first, and compressed with gzip.
 """
 
 from __future__ import annotations
@@ -21,40 +21,40 @@ from tracekit.base.arrays import Int64, factorize
 
 SAMPLE = 1 << 16
 SAFE_INTEGER = 2**53 - 1
-LONGEST_TEXT = 2_000
-LONGEST_LIST = 200
+MAX_STRING_LENGTH = 2_000
+MAX_LIST_LENGTH = 200
 
 
 def numbers(values: NDArray[Any]) -> dict[str, Any]:
-    """Integers, whole: ``top`` is the largest difference from the origin, by which a reader chooses its array."""
+    """Packs integers losslessly. ``top`` is the largest offset, from which the reader chooses an array type."""
     if not len(values):
         return {"count": 0, "origin": 0, "top": 0, "width": 1, "steps": False, "data": ""}
     low, high = int(values.min()), int(values.max())
-    if high - low > SAFE_INTEGER:  # no number of JavaScript
+    if high - low > SAFE_INTEGER:  # Too large for a JavaScript number.
         return {**texts([str(v) for v in np.unique(values)], factorize(values)[1]), "number": True}
     offsets = values.astype(np.int64) - low
     differences = np.diff(offsets, prepend=0)
-    steps = (differences << 1) ^ (differences >> 63)  # zigzag: small whatever the sign
+    steps = (differences << 1) ^ (differences >> 63)  # Zigzag encoding: small for either sign.
     sample = slice(0, SAMPLE)
     by_steps = len(zlib.compress(_planes(steps[sample])[1], 1)) < len(zlib.compress(_planes(offsets[sample])[1], 1))
     width, data = _planes(steps if by_steps else offsets)
     return {
         "count": len(values), "origin": plain(low), "top": high - low, "width": width, "steps": by_steps,
-        "data": squeezed(data),
+        "data": compress(data),
     }  # fmt: skip
 
 
 def floats(values: NDArray[np.float64]) -> dict[str, Any]:
-    """Floating-point numbers, bit by bit."""
+    """Packs floating-point numbers losslessly."""
     planes = np.ascontiguousarray(values.astype("<f8")).view(np.uint8).reshape(-1, 8).T.tobytes()
-    return {"count": len(values), "float": True, "data": squeezed(planes)}
+    return {"count": len(values), "float": True, "data": compress(planes)}
 
 
 def texts(distinct: Sequence[str], codes: NDArray[Any]) -> dict[str, Any]:
-    """Texts as codes into those that are used."""
+    """Packs strings as codes into a table of the strings that occur."""
     used, codes = factorize(codes)
     listed = json.dumps([shorten(distinct[code]) for code in used.tolist()], ensure_ascii=True)
-    return {"texts": squeezed(listed.encode()), **numbers(codes.reshape(-1))}
+    return {"texts": compress(listed.encode()), **numbers(codes.reshape(-1))}
 
 
 def _planes(values: Int64) -> tuple[int, bytes]:
@@ -62,34 +62,34 @@ def _planes(values: Int64) -> tuple[int, bytes]:
     return width, np.ascontiguousarray(values).view(np.uint8).reshape(-1, 8)[:, :width].T.tobytes()
 
 
-def squeezed(data: bytes) -> str:
-    """Compressed, as text."""
+def compress(data: bytes) -> str:
+    """Compresses with gzip and encodes as base64."""
     return base64.b64encode(gzip.compress(data, 6, mtime=0)).decode()
 
 
 def size(value: Any) -> int:
-    """How many characters a packed column takes, about."""
+    """The approximate size of a packed column, in characters."""
     return sum(len(part) for part in value.values() if isinstance(part, str)) + 100 if isinstance(value, dict) else 0
 
 
 HIDDEN = re.compile(
     "[\x00-\x08\x0b-\x1f\x7f-\x9f\xad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb\ud800-\udfff]"
 )
-"""Characters that nobody would see, or that reorder the text around them (CVE-2021-42574)."""
+"""Characters that are invisible, or that reorder the text around them (CVE-2021-42574)."""
 
 
 def visible(text: object) -> str:
-    """The text with hidden characters as their codes, like ``visible`` in ``static/dom.js``."""
-    return HIDDEN.sub(lambda found: f"⟨U+{ord(found[0]):04X}⟩", str(text))
+    """Replaces hidden characters by their code points, like ``visible`` in ``static/dom.js``."""
+    return HIDDEN.sub(lambda match: f"⟨U+{ord(match[0]):04X}⟩", str(text))
 
 
-def shorten(text: str, longest: int = LONGEST_TEXT) -> str:
-    """The text, its end cut off where it is too long for a page, and that said."""
+def shorten(text: str, longest: int = MAX_STRING_LENGTH) -> str:
+    """Truncates a string that is too long for a page, and appends its full length."""
     return text if len(text) <= longest else f"{text[:longest]}… ({len(text):,} characters)"
 
 
-def plain(value: Any, longest: int = LONGEST_LIST) -> Any:
-    """A value as JSON that JavaScript reads exactly: bounded; large integers and non-finite numbers as text."""
+def plain(value: Any, longest: int = MAX_LIST_LENGTH) -> Any:
+    """Converts a value to bounded JSON that JavaScript reads exactly. Huge and non-finite numbers become strings."""
     if isinstance(value, bool) or value is None:
         return value
     if isinstance(value, str):

@@ -1,4 +1,4 @@
-"""The page itself: findings as plain HTML, data as inert JSON, style and script in one file that asks for no other."""
+"""Assembles the self-contained page: findings as plain HTML, data as inert JSON, the style sheet and the script."""
 
 from __future__ import annotations
 
@@ -17,11 +17,12 @@ from typing import Any
 import jinja2
 from markupsafe import Markup
 
+from tracekit.base.statements import facts_of
 from tracekit.base.words import duration
 from tracekit.execution import Execution
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
-from tracekit.report.html.packing import squeezed, visible
+from tracekit.report.html.packing import compress, visible
 from tracekit.report.html.scripts import page_script, static
 from tracekit.report.terminal import extent
 from tracekit.results import Result
@@ -32,7 +33,7 @@ PathLike = os.PathLike[str] | str
 STYLE, SCRIPT, PLOTLY = "style.css", "report.js", "plotly.js"
 NANOSECONDS = re.compile(r",?[ _]ns(?![a-z])")
 DATA = "<!--data-->"
-"""Stands for the data until it is known how much room the rest leaves. Escaped text cannot contain it."""
+"""A placeholder for the data, whose size limit depends on the rest of the page. Escaped text cannot contain it."""
 
 
 def write_report(
@@ -44,25 +45,26 @@ def write_report(
     size: int = SIZE,
     assets: PathLike | None = None,
 ) -> None:
-    """Writes the page of one analysis, ``write_report(result, execution, path)``, or of several,
-    ``write_report([(result, execution), ...], path)``.
+    """Writes the report of one analysis or of several.
+
+    Call it as ``write_report(result, execution, path)`` or ``write_report([(result, execution), ...], path)``.
 
     Parameters
     ----------
-    size: how many characters it may have, about.
-    assets: a folder for style and script, where a server's policy forbids those within a page.
+    size: the approximate size limit, in characters.
+    assets: a folder for the style sheet and the scripts, for servers whose policy forbids inline ones.
 
     Raises
     ------
-    TracekitError: TK109 where the file cannot be written.
+    TracekitError: TK109 if the file cannot be written.
     """
     several = isinstance(runs, Sequence)
-    place = execution if several else path
-    assert isinstance(place, str | os.PathLike), "where to write it"
+    target = execution if several else path
+    assert isinstance(target, str | os.PathLike), "where to write it"
     pairs = runs if isinstance(runs, Sequence) else [(runs, execution)]
-    beside = None if assets is None else os.path.relpath(assets, Path(place).parent)
+    assets_url = None if assets is None else os.path.relpath(assets, Path(target).parent)
     reports = [Report(r, e, f"{k}/" if len(pairs) > 1 else "") for k, (r, e) in enumerate(pairs, 1)]  # type: ignore[arg-type]
-    text = page(reports, size, beside).encode()
+    text = page(reports, size, assets_url).encode()
     if assets is not None:
         try:
             Path(assets).mkdir(parents=True, exist_ok=True)
@@ -70,29 +72,29 @@ def write_report(
             raise unwritable("the report's assets", assets, error) from None
         for name, content in ((STYLE, static(STYLE)), (SCRIPT, page_script()), (PLOTLY, static(f"vendor/{PLOTLY}"))):
             write_whole(Path(assets, name), methodcaller("write", content.encode()), "the report's assets")
-    write_whole(place, lambda file: file.write(text), "the report")
+    write_whole(target, lambda file: file.write(text), "the report")
 
 
 def render_report(result: Result, execution: Execution) -> str:
-    """The page of one analysis as text."""
+    """Renders the report of one analysis as a string."""
     return page([Report(result, execution)])
 
 
 def write_difference(divergence: Divergence, results: Sequence[Result], path: PathLike) -> None:
-    """Writes the page of two runs, which opens where they diverge. Raises as `write_report`."""
+    """Writes a report that compares two runs and opens where they diverge. Raises like `write_report`."""
     reports = [Report(results[k], run, f"{k + 1}/", (divergence, k)) for k, run in enumerate(divergence.runs)]
     text = page(reports).encode()
     write_whole(path, lambda file: file.write(text), "the report")
 
 
 def page(reports: Sequence[Report], size: int = SIZE, assets: str | None = None, window: int = 0) -> str:
-    """The page as text.
+    """Renders the page as a string.
 
-    assets: where style and script are; None: in the page.
-    window: if a server hands out the events that the page lacks, how many in a row it may ask for.
+    assets: the folder of the style sheet and the scripts, or None to inline them.
+    window: how many consecutive events the page may request, if a server provides those that it lacks.
     """
     script, plotly = page_script(), static(f"vendor/{PLOTLY}")
-    packed = _packed(plotly) if assets is None else ""
+    packed = _compress_script(plotly) if assets is None else ""
     allowed = (
         f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"
         if assets is None
@@ -119,30 +121,30 @@ def _template() -> jinja2.Template:
         finalize=lambda value: value if isinstance(value, Markup) else visible(value),
     )  # fmt: skip
     environment.filters |= {
-        "parts": _parts, "spoken": _spoken, "told": _told, "heading": _heading,
-        "counted": lambda check: extent([check]) or "nothing",
+        "paragraphs": _paragraphs, "code_spans": _code_spans, "fact": _format_fact, "heading": _heading,
+        "without_finding": _without_finding, "extent": lambda check: extent([check]) or "nothing",
     }  # fmt: skip
     return environment.from_string(static("page.html"))
 
 
 @cache
-def _packed(script: str) -> str:
-    return squeezed(script.encode())
+def _compress_script(script: str) -> str:
+    return compress(script.encode())
 
 
-def _parts(text: str) -> list[tuple[bool, str]]:
-    """Paragraphs of a check's page; those with deeper indentation keep their lines."""
+def _paragraphs(text: str) -> list[tuple[bool, str]]:
+    """Splits a check's documentation into paragraphs. Indented ones are flagged as preformatted."""
     parts = [part for part in text.split("\n\n") if part.strip()]
     return [(any(line.startswith("  ") for line in part.splitlines()), part) for part in parts]
 
 
-def _spoken(text: str) -> list[tuple[bool, str]]:
-    """A text in pieces, and whether each stood between backticks."""
+def _code_spans(text: str) -> list[tuple[bool, str]]:
+    """Splits a string into pieces, each with a flag that says whether it was between backticks."""
     return [(k % 2 == 1, piece) for k, piece in enumerate(text.split("`")) if piece]
 
 
-def _told(value: Any, name: str = "") -> str:
-    """A fact as people read it. name: says whether its numbers are nanoseconds."""
+def _format_fact(value: Any, name: str = "") -> str:
+    """Formats a fact for reading. Its name shows whether its numbers are nanoseconds."""
     if isinstance(value, bool) or value is None:
         return "–" if value is None else str(value).lower()
     if isinstance(value, int | float) and NANOSECONDS.search(name) and math.isfinite(value):
@@ -151,25 +153,32 @@ def _told(value: Any, name: str = "") -> str:
         return f"{value:,}" if isinstance(value, int) else f"{value:.7g}"
     if isinstance(value, list | tuple):
         more = f" and {len(value) - 20} more" if len(value) > 20 else ""
-        members = [f"({_told(one)})" if isinstance(one, list | tuple) else _told(one, name) for one in value[:20]]
+        members = [
+            f"({_format_fact(one)})" if isinstance(one, list | tuple) else _format_fact(one, name) for one in value[:20]
+        ]
         return ", ".join(members) + more
     return value if isinstance(value, str) else json.dumps(value, default=str, ensure_ascii=False)[:2000]
 
 
+def _without_finding(reason: str) -> str:
+    """A reason without the suspected violation that it quotes, which the article's heading already shows."""
+    return str(facts_of(reason).get("caveat", reason))
+
+
 def _heading(name: str) -> str:
-    """The name of a fact, without a unit that its value has."""
+    """The name of a fact without its unit, which the formatted value shows."""
     return NANOSECONDS.sub("", name).replace("_", " ")
 
 
 def inert(value: Any) -> str:
-    """JSON that no HTML parser can take for markup: ASCII, without ``<``, ``>`` and ``&``.
+    """Serializes to JSON that an HTML parser cannot mistake for markup: ASCII without ``<``, ``>`` or ``&``.
 
-    Text that is not valid Unicode (single surrogates) stays what it is, as an escape.
+    Invalid Unicode (lone surrogates) is preserved as an escape.
     """
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True, allow_nan=False)
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 
 
 def _hash(script: str) -> str:
-    """The source expression of Content-Security-Policy that allows exactly this inline script."""
+    """The Content-Security-Policy source expression that allows exactly this inline script."""
     return f"'sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}'"

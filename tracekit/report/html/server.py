@@ -1,4 +1,4 @@
-"""Serves the report of a run of any size on this machine; the page fetches the events that are looked at."""
+"""Serves the report of a run of any size on localhost. The page fetches the events that are in view."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from threading import Lock
 from typing import Any
 from urllib.parse import parse_qs
 
-from tracekit.report.html.data import AMPLE, Report
+from tracekit.report.html.data import AMPLE_EVENT_SIZE, Report
 from tracekit.report.html.page import inert, page
 
 SIZE = 3_000_000
-"""Characters of one answer: few enough to be packed and unpacked while somebody waits."""
-ASKED = 4
-"""Events that one request may name: both ends of the view, and two selected ones."""
+"""The size of one response in characters, small enough to pack and unpack interactively."""
+MAX_ASKED = 4
+"""Maximum events that one request may name: both ends of the view, and two selected events."""
 
 
 class ReportServer(ThreadingHTTPServer):
@@ -24,13 +24,13 @@ class ReportServer(ThreadingHTTPServer):
 
     Attributes
     ----------
-    url: of the page. Its path cannot be guessed, so neither other users of the machine nor web sites can read the run.
+    url: the page's URL. Its path is unguessable, so neither other local users nor websites can read the run.
     """
 
     def __init__(self, report: Report, size: int = SIZE) -> None:
         self.report, self.size, self.lock = report, size, Lock()
-        # So short a view is covered by the stretches around its two ends.
-        self.page = page([report], size, window=size // AMPLE // (2 * ASKED))
+        # A view this short is covered by the stretches around its two ends.
+        self.page = page([report], size, window=size // AMPLE_EVENT_SIZE // (2 * MAX_ASKED))
         self.root = f"/{secrets.token_urlsafe(16)}/"
         super().__init__(("127.0.0.1", 0), _Handler)
         self.url = f"http://127.0.0.1:{self.server_port}{self.root}"
@@ -40,22 +40,22 @@ class _Handler(BaseHTTPRequestHandler):
     server: ReportServer
 
     def handle(self) -> None:
-        with suppress(ConnectionError):  # the tab was closed
+        with suppress(ConnectionError):  # The tab was closed.
             super().handle()
 
     def do_GET(self) -> None:
         server = self.server
         path, _, query = self.path.partition("?")
         if path == server.root:
-            self._answer("text/html", server.page)
+            self._respond("text/html", server.page)
         elif path == f"{server.root}events":
-            with server.lock:  # an execution computes what it derives once, and not for several threads
-                data = server.report.data(server.size, parse_qs(query).get("around", [])[:ASKED])
-            self._answer("application/json", inert(data))
+            with server.lock:  # An execution's cache of derived data is not thread-safe.
+                data = server.report.data(server.size, parse_qs(query).get("around", [])[:MAX_ASKED])
+            self._respond("application/json", inert(data))
         else:
             self.send_error(HTTPStatus.NOT_FOUND)
 
-    def _answer(self, kind: str, text: str) -> None:
+    def _respond(self, kind: str, text: str) -> None:
         body = text.encode()
         self.send_response(HTTPStatus.OK)
         self.send_header("Content-Type", f"{kind}; charset=utf-8")
@@ -65,4 +65,4 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_message(self, *_: Any) -> None:
-        """Requests are no news to the one who makes them."""
+        """Suppresses the request log, since the only client is the user's own browser."""

@@ -1,17 +1,17 @@
 // @ts-check
-// Starts the page: what the address says is shown, keys and the field for searching work.
+// Starts the page: shows what the URL names, and wires up the keyboard and the search field.
 
 import { button, el, visible } from "./dom.js";
 import { press } from "./keys.js";
 import { Report } from "./report.js";
 
-/** @param {Record<string, (moment: any, data: any) => Node>} pictures by the name that moments call them */
+/** @param {Record<string, (moment: any, data: any) => Node>} pictures by the name in `moment.picture` */
 export function start(pictures) {
   document.documentElement.classList.add("live");
   const data = JSON.parse(/** @type {HTMLElement} */ (document.getElementById("data")).textContent || "");
   const roots = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".run")]);
   let restoring = 0;
-  let known = ""; // another address than this one is on its way to `follow`
+  let known = ""; // any other hash is still waiting for `follow`
   const reports = roots.map((root, k) => new Report(data.runs[k], root, pictures, () => {
     if (restoring || reports[k] !== current || location.hash !== known || address() === known) return;
     history.replaceState(null, "", location.href.split("#")[0] + address());
@@ -20,7 +20,7 @@ export function start(pictures) {
   let current = reports[0];
 
   const address = () => {
-    const view = current.view().toString().replace(/%3A|%7E/g, decodeURIComponent); // names stay readable
+    const view = current.view().toString().replace(/%3A|%7E/g, decodeURIComponent); // keep event names readable
     return `#${current.article.id}${view ? `?${view}` : ""}`;
   };
 
@@ -29,12 +29,12 @@ export function start(pictures) {
     delete document.documentElement.dataset.read;
     known = location.hash;
     const [place, view] = location.hash.slice(1).split("?");
-    const id = new URLSearchParams(`id=${place}`).get("id") || ""; // unlike decodeURI, it takes any text
-    const found = reports.find((report) => report.articles.some((article) => article.id === id));
-    current = found || current;
+    const id = new URLSearchParams(`id=${place}`).get("id") || ""; // unlike decodeURI, this never throws
+    const target = reports.find((report) => report.articles.some((article) => article.id === id));
+    current = target || current;
     roots.forEach((root, k) => { root.hidden = reports[k] !== current; });
     for (const select of document.querySelectorAll("select")) select.value = String(reports.indexOf(current));
-    await current.open(found ? id : "", new URLSearchParams(view || ""));
+    await current.open(target ? id : "", new URLSearchParams(view || ""));
     if (!--restoring) document.documentElement.dataset.read = current.article.id;
   };
 
@@ -46,19 +46,19 @@ export function start(pictures) {
   };
 
   for (const [k, root] of roots.entries()) {
-    const told = el("output", { class: "muted" });
+    const status = el("output", { class: "muted" });
     const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: "/  find: n1 vote, term=2, before(n1:27)", "aria-label": "Find events", spellcheck: "false",
       onkeydown: async (/** @type {KeyboardEvent} */ key) => {
         await reports[k].run?.events.read();
-        if (key.key === "Enter") told.textContent = visible(reports[k].search(field.value));
+        if (key.key === "Enter") status.textContent = visible(reports[k].search(field.value));
         if (key.key !== "Escape") return;
-        field.value = told.textContent = "";
+        field.value = status.textContent = "";
         reports[k].search("");
         field.blur();
       } }));
     const runs = reports.length > 1 && el("select", { "aria-label": "Recording", onchange: (/** @type {any} */ event) => { location.hash = `#${reports[Number(event.target.value)].articles[0].id}`; } },
       reports.map((report, at) => el("option", { value: String(at) }, report.root.dataset.title || "")));
-    root.querySelector(".top")?.append(...[runs, told, field, button("◐", switchTheme, { class: "theme", "aria-label": "Light or dark", title: "light or dark (d)" })].filter((node) => node instanceof Node));
+    root.querySelector(".top")?.append(...[runs, status, field, button("◐", switchTheme, { class: "theme", "aria-label": "Light or dark", title: "light or dark (d)" })].filter((node) => node instanceof Node));
   }
 
   document.addEventListener("keydown", (key) => press(key, current, switchTheme));
@@ -72,7 +72,7 @@ export function start(pictures) {
   follow();
 }
 
-/** In a notebook the page has no address of its own, and its links would lead to the notebook's. @param {MouseEvent} click */
+/** In a notebook the page has no URL of its own, so its links would navigate the notebook. @param {MouseEvent} click */
 function stayInFrame(click) {
   const link = /** @type {Element} */ (click.target).closest("a[href^='#']");
   if (!link) return;

@@ -1,13 +1,13 @@
 // @ts-check
-// Where events stand from left to right: by time, or in order, where each step is as wide as the next.
+// The horizontal position of events: by time, or by order, with equal steps.
 
 import { INFO, INVOKE, search } from "./events.js";
 
 /** @typedef {import("./events.js").Events} Events */
-/** @typedef {{from: number, to: number, first: number, end: number}} Fold a stretch drawn narrow, with the events from `first` to before `end` */
+/** @typedef {{from: number, to: number, first: number, end: number}} Fold a range that is drawn compressed, with the events in [first, end) */
 
 const NEAR = 16; // columns on either side of a step that are never folded
-const NARROW = 5; // columns that a folded stretch takes
+const NARROW = 5; // the width of a fold, in columns
 
 export class Axis {
   /** @param {string} name @param {Float64Array} x of each event @param {Fold[]} [folds] */
@@ -15,7 +15,7 @@ export class Axis {
     this.name = name;
     this.x = x;
     this.folds = folds;
-    /** The farthest place so far: it only grows, where clocks may go back. */
+    /** The running maximum of `x`. It never decreases, even if clocks go back. */
     this.reach = x;
     this.back = 0;
     let [reach, first] = [x, x[0] ?? 0];
@@ -31,14 +31,14 @@ export class Axis {
   }
 
   /**
-   * The places of a lane between which all its events in a window are.
+   * The range of indexes in a lane that holds all its events within a window.
    * @param {Uint32Array} lane @param {number} from @param {number} to @returns {[number, number]}
    */
   within(lane, from, to) {
     return [this.place(lane, from), this.place(lane, to + this.back + Number.EPSILON * Math.abs(to))];
   }
 
-  /** The place in a lane of the first event at or behind a value. @param {Uint32Array} lane @param {number} value @param {number} low where to begin */
+  /** The index in a lane of the first event at or after an axis value. @param {Uint32Array} lane @param {number} value @param {number} low where to begin */
   place(lane, value, low = 0) {
     let high = lane.length;
     while (low < high) {
@@ -50,7 +50,7 @@ export class Axis {
   }
 
   /**
-   * How many events of a process the run has before a value; between two landmarks, as if they were spread evenly.
+   * How many events of a process precede an axis value in the whole run. Interpolates between landmarks.
    * @param {Events} events @param {number} process @param {number} value
    */
   before(events, process, value) {
@@ -61,7 +61,7 @@ export class Axis {
     return known + ((value - from) / (to - from)) * (events.rank(process, next) - known);
   }
 
-  /** The first event at or behind a place. @param {number} value */
+  /** The first event at or after an axis value. @param {number} value */
   event(value) {
     return Math.min(search(this.reach, value), this.x.length - 1);
   }
@@ -73,8 +73,8 @@ export function timeAxis(events) {
 }
 
 /**
- * In order: an event stands right of all that it depends on and of what the clock had before it; those that share a column
- * are concurrent. Long stretches between the steps of a story are folded.
+ * The order axis. Each event is to the right of its causes and of events with earlier times. Events in one column are
+ * concurrent. Long gaps between the steps of a story are folded.
  * @param {Events} events @param {number[]} [steps]
  */
 export function orderAxis(events, steps = []) {
@@ -82,18 +82,18 @@ export function orderAxis(events, steps = []) {
   const x = new Float64Array(count);
   const last = new Float64Array(events.processes.length).fill(-1);
   const pause = count > 1 ? (12 * (time[count - 1] - time[0])) / count : Infinity;
-  const told = new Uint8Array(count + 1);
-  for (const step of steps) told[step] = told[step + 1] = 1;
+  const nearStep = new Uint8Array(count + 1);
+  for (const step of steps) nearStep[step] = nearStep[step + 1] = 1;
   const place = events.part?.place;
   let column = 0;
-  let call = -1; // the last invocation or answer
+  let call = -1; // the last invocation or response
   for (let i = 0; i < count; i++) {
     let least = last[process[i]] + 1;
     for (let k = arrival[i]; k >= 0 && received[k] === i; k++) least = Math.max(least, x[sent[k]] + 1);
-    if (place) column = place[i]; // a column for each event, also for those that the page lacks
+    if (place) column = place[i]; // one column per event, including those that the page lacks
     else if (i && time[i] - time[i - 1] > pause) column += 1.5;
-    else if (i && told[i] && time[i] > time[i - 1]) column += 1; // or it would stand below another event's time
-    if (kind[i] >= INVOKE && kind[i] <= INFO) { // operations overlap in the picture only if they did in time
+    else if (i && nearStep[i] && time[i] > time[i - 1]) column += 1; // otherwise it would appear under another event's time
+    if (kind[i] >= INVOKE && kind[i] <= INFO) { // operations overlap in the diagram only if they overlapped in time
       if (call >= 0 && time[i] > time[call]) least = Math.max(least, x[call] + 1);
       call = i;
     }
@@ -101,11 +101,11 @@ export function orderAxis(events, steps = []) {
     x[i] = column;
     last[process[i]] = column;
   }
-  return folded(x, steps);
+  return fold(x, steps);
 }
 
 /** @param {Float64Array} x @param {number[]} steps */
-function folded(x, steps) {
+function fold(x, steps) {
   const at = [...new Set(steps)].sort((a, b) => a - b).map((event) => x[event]);
   /** @type {Fold[]} */
   const folds = [];

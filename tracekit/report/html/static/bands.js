@@ -1,5 +1,5 @@
 // @ts-check
-// What lasted for a while: terms, views and locks in the lanes, faults in the lane of their victim or in a row above all lanes.
+// Draws intervals as bands: terms, views and locks in the lanes, and faults in their victim's lane or in a row above the lanes.
 
 import { shortened, visible } from "./dom.js";
 import { search } from "./events.js";
@@ -9,9 +9,9 @@ import { Labels } from "./labels.js";
 /** @typedef {{what: string, process: string, start: number, end: number | null, kind: string}} Fault */
 
 export const FAULT_ROW = 17;
-const FINE = 1000; // see holdings.py
+const SUBDIVISIONS = 1000; // see holdings.py
 
-/** Terms, views: pale; strong while the process leads. @param {Scene} s @param {any} phases @returns {() => void} writes which they are */
+/** Draws terms or views: pale, or strong while the process leads. @param {Scene} s @param {any} phases @returns {() => void} draws the labels */
 export function drawPhases(s, phases) {
   const { pen, colours } = s;
   /** @type {[string, boolean, number, number, Lane][]} */
@@ -41,18 +41,18 @@ export function drawPhases(s, phases) {
   };
 }
 
-/** Locks and leases, each lock in a colour; pale where no end is known. @param {Scene} s @param {any[]} holdings @returns {() => void} writes which they are */
+/** Draws locks and leases, one colour per lock. A band is pale if its end is unknown. @param {Scene} s @param {any[]} holdings @returns {() => void} draws the labels */
 export function drawHoldings(s, holdings) {
   const { pen, colours } = s;
   const x = (/** @type {number} */ place) => {
-    const [before, after] = [Math.floor(place / FINE), Math.ceil(place / FINE)];
-    return after < s.events.count ? s.x(before) + (s.x(after) - s.x(before)) * (place / FINE - before) : s.right;
+    const [before, after] = [Math.floor(place / SUBDIVISIONS), Math.ceil(place / SUBDIVISIONS)];
+    return after < s.events.count ? s.x(before) + (s.x(after) - s.x(before)) * (place / SUBDIVISIONS - before) : s.right;
   };
   const colour = new Map([...new Set(holdings.flatMap(({ locks }) => locks))].map((name, k) => [name, k + 1]));
   /** @type {[string, number, number, Lane][]} */
   const named = [];
   for (const { locks, lock, holder, start, end, open } of holdings) {
-    const painted = [new Map(), new Map()]; // strong and pale: each lane's last lock and its right edge, so that bands do not pile up
+    const painted = [new Map(), new Map()]; // for strong and for pale bands: each lane's last lock and its right edge, so that bands do not overlap
     for (let k = 0; k < lock.length; k++) {
       const lane = s.lane.get(holder[k]);
       const [before, edge] = painted[open[k]].get(lane) ?? [];
@@ -76,14 +76,14 @@ export function drawHoldings(s, holdings) {
   };
 }
 
-/** Where a band's name may stand. @param {Scene} s @param {Lane} lane @param {number} begin @param {number} end @param {string} text @returns {[number, number][]} */
+/** Candidate positions for a band's label. @param {Scene} s @param {Lane} lane @param {number} begin @param {number} end @param {string} text @returns {[number, number][]} */
 function corners(s, lane, begin, end, text) {
   const [top, bottom, right] = [lane.top + 3, lane.top + lane.height - 14, end - 4 - s.pen.measureText(text).width];
   const middle = Math.max(begin + 4, (begin + right) / 2);
   return [[begin + 4, bottom], [begin + 4, top], [middle, bottom], [middle, top]];
 }
 
-/** @param {Scene} s @param {Fault[]} faults @returns {() => void} writes which they are */
+/** @param {Scene} s @param {Fault[]} faults @returns {() => void} draws the labels */
 export function drawFaults(s, faults) {
   const { pen, colours } = s;
   const lanes = new Map(s.lanes.map((lane) => [s.events.processes[lane.process], lane]));

@@ -1,5 +1,5 @@
 // @ts-check
-// Charts in numbers, drawn by Plotly, which is unpacked when somebody opens them.
+// Draws the charts with Plotly, which is unpacked only when they are first opened.
 
 import { el } from "./dom.js";
 import { unpackedText } from "./packing.js";
@@ -7,10 +7,10 @@ import { unpackedText } from "./packing.js";
 /** @type {Promise<any> | null} */
 let library = null;
 
-/** Plotly is packed in the page, or a file beside it. */
+/** Loads Plotly, which is either packed into the page or a separate file. */
 function plotly() {
   library = library || (async () => {
-    const sheet = new CSSStyleSheet(); // for its rules: a style element of its own would break strict policies
+    const sheet = new CSSStyleSheet(); // for Plotly's rules, because its own style element would violate strict policies
     document.adoptedStyleSheets.push(sheet);
     document.head.append(Object.assign(el("meta", { id: "plotly.js-style-global" }), { sheet }));
     const packed = /** @type {HTMLElement} */ (document.getElementById("plotly"));
@@ -30,8 +30,8 @@ function plotly() {
 }
 
 /**
- * Draws all charts anew, in the colours of the theme.
- * @param {string} packed see `charts.py` @param {HTMLElement} root @param {import("./theme.js").Theme} theme @param {(event: string) => void} open what a click on a point does
+ * Redraws all charts in the theme's colours.
+ * @param {string} packed see `charts.py` @param {HTMLElement} root @param {import("./theme.js").Theme} theme @param {(event: string) => void} open called when a point is clicked
  */
 export async function drawCharts(packed, root, theme, open) {
   const [figures, Plotly] = [JSON.parse(await unpackedText(packed)), await plotly()];
@@ -39,7 +39,7 @@ export async function drawCharts(packed, root, theme, open) {
   const colorway = [theme.focus, theme.amber, theme.green, theme.pink, theme.olive, theme.indigo, theme.sky];
   root.replaceChildren(...figures.map(() => el("div", { class: "chart" })));
   for (const [k, { data, layout }] of figures.entries()) {
-    for (const trace of data) trace.textfont = { color: theme.ink }; // in bars Plotly takes black or white
+    for (const trace of data) trace.textfont = { color: theme.ink }; // inside bars, Plotly would choose black or white
     const node = /** @type {any} */ (root.children[k]);
     await Plotly.newPlot(node, data, { ...layout, colorway, paper_bgcolor: "transparent", plot_bgcolor: "transparent", font: { family: theme.sans, size: 12, color: theme.ink },
       title: { ...layout.title, font: { size: 13 }, x: 0, xref: "paper" }, hoverlabel: { bgcolor: theme.panel, bordercolor: theme.lineStrong, font: { color: theme.ink } },

@@ -1,17 +1,17 @@
 // @ts-check
-// A cut: how far each process has come. Which messages cross it says whether the run may have been in that state.
+// Cuts: how far each process has progressed. The messages that cross a cut show whether it is consistent.
 
 import { arrow } from "./drawing.js";
 import { search } from "./events.js";
 
-/** @typedef {import("./events.js").Events} Events @typedef {Int32Array} Cut how many first events of each process are in it; -1: not known */
+/** @typedef {import("./events.js").Events} Events @typedef {Int32Array} Cut how many events of each process it contains, or -1 if unknown */
 
-/** The cut at a place of the picture. @param {Events} events @param {import("./axis.js").Axis} axis @param {number} value @returns {Cut} */
+/** The cut at an axis value. @param {Events} events @param {import("./axis.js").Axis} axis @param {number} value @returns {Cut} */
 export function cutAt(events, axis, value) {
   return Int32Array.from(events.lanes, (lane) => axis.place(lane, value));
 }
 
-/** The cut that has so many first events of some processes. @param {Events} events @param {Record<string, number>} counts @returns {Cut} */
+/** The cut that contains the given number of events of each named process. @param {Events} events @param {Record<string, number>} counts @returns {Cut} */
 export function cutOf({ processes, part, start }, counts) {
   return Int32Array.from(processes, (name, p) => {
     if (!Object.hasOwn(counts, name)) return -1;
@@ -20,23 +20,23 @@ export function cutOf({ processes, part, start }, counts) {
 }
 
 /**
- * Messages that cross a cut, as places in `received`: in flight, or impossible, since they were received and not yet sent.
- * @param {Events} events @param {Cut} cut @param {Set<number>} ignored sends of messages that are no part of the state: markers
+ * The messages that cross a cut, as indexes into `received`: those in flight, and impossible ones (received but not yet sent).
+ * @param {Events} events @param {Cut} cut @param {Set<number>} ignored sends that are not part of the state, such as markers
  */
 export function crossing({ sent, received, process, index, marks }, cut, ignored) {
   const inside = (/** @type {number} */ event) => index[event] < cut[process[event]];
-  const [flying, impossible] = [/** @type {number[]} */ ([]), /** @type {number[]} */ ([])];
+  const [inFlight, impossible] = [/** @type {number[]} */ ([]), /** @type {number[]} */ ([])];
   for (let k = 0; k < sent.length; k++) {
     if (cut[process[sent[k]]] < 0 || cut[process[received[k]]] < 0 || ignored.has(sent[k])) continue;
     const [before, after] = [inside(sent[k]), inside(received[k])];
-    if (before && !after) flying.push(k);
+    if (before && !after) inFlight.push(k);
     else if (after && !before) impossible.push(k);
   }
   const lost = [...marks.lost].filter((event) => inside(event) && !ignored.has(event)).length;
-  return { flying, impossible, lost };
+  return { inFlight, impossible, lost };
 }
 
-/** Where the cut passes a lane: between the last event in it and the next. @param {any} scene @param {number} process @param {Cut} cut */
+/** Where the cut crosses a lane: halfway between the last event inside it and the next. @param {any} scene @param {number} process @param {Cut} cut */
 export function passes(scene, process, cut) {
   const lane = scene.events.lanes[process];
   const at = cut[process];
@@ -45,14 +45,14 @@ export function passes(scene, process, cut) {
 }
 
 /** @param {any} scene @param {Cut} cut @param {ReturnType<typeof crossing>} messages */
-export function drawCut(scene, cut, { flying, impossible }) {
+export function drawCut(scene, cut, { inFlight, impossible }) {
   const { pen, colours, events, lanes } = scene;
   const within = (/** @type {number} */ x) => Math.min(scene.right + 4, Math.max(scene.left - 4, x));
   pen.fillStyle = colours.focus;
   pen.globalAlpha = 0.09;
   for (const lane of lanes) if (cut[lane.process] >= 0) pen.fillRect(0, lane.top, within(passes(scene, lane.process, cut)), lane.height);
   pen.globalAlpha = 1;
-  for (const [messages, colour, width] of [[flying, colours.holds, 1.2], [impossible, colours.violated, 2.6]]) {
+  for (const [messages, colour, width] of [[inFlight, colours.holds, 1.2], [impossible, colours.violated, 2.6]]) {
     pen.strokeStyle = pen.fillStyle = colour;
     pen.lineWidth = width;
     for (const k of messages.slice(0, 2000)) {

@@ -1,7 +1,7 @@
 // @ts-check
-// Elements and words. Text reaches the page through text nodes and attributes only, never as markup.
+// Helpers for elements and text. Strings reach the page only through text nodes and attributes, never as markup.
 
-// Characters that would be invisible, or would reorder the text around them (CVE-2021-42574), shown as their codes.
+// Characters that are invisible or reorder the text around them (CVE-2021-42574). They are shown as code points.
 const HIDDEN =
   /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/g;
 
@@ -12,40 +12,40 @@ export function visible(text) {
 
 /** @param {unknown} text @param {number} longest */
 export function shortened(text, longest) {
-  const start = visible(String(text).slice(0, 2 * longest)); // of a very long text, its beginning is enough
+  const start = visible(String(text).slice(0, 2 * longest)); // escape only as much as can be shown
   const characters = [...start];
   return characters.length <= longest ? start : `${characters.slice(0, longest - 1).join("")}…`;
 }
 
 /**
  * @param {string} tag
- * @param {Record<string, any> | null} [properties] attributes; functions named `onclick` and the like listen
- * @param {...any} children nodes or texts, in lists as deep as you like
+ * @param {Record<string, any> | null} [properties] attributes; `onclick` and the like become listeners
+ * @param {...any} children nodes or strings, in arrays of any depth
  * @returns {HTMLElement}
  */
 export function el(tag, properties, ...children) {
-  return /** @type {HTMLElement} */ (filled(document.createElement(tag), properties, children));
+  return /** @type {HTMLElement} */ (fill(document.createElement(tag), properties, children));
 }
 
-/** The same for SVG. @param {string} tag @param {Record<string, any> | null} [properties] @param {...any} children */
+/** Like `el`, for SVG. @param {string} tag @param {Record<string, any> | null} [properties] @param {...any} children */
 export function svg(tag, properties, ...children) {
-  return /** @type {SVGElement} */ (filled(/** @type {SVGElement} */ (document.createElementNS("http://www.w3.org/2000/svg", tag)), properties, children));
+  return /** @type {SVGElement} */ (fill(/** @type {SVGElement} */ (document.createElementNS("http://www.w3.org/2000/svg", tag)), properties, children));
 }
 
 const ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement("canvas").getContext("2d"));
 
-/** How wide a text is. @param {string} text @param {string} font */
+/** The width of a string in pixels. @param {string} text @param {string} font */
 export function widthOf(text, font) {
   ruler.font = font;
   return ruler.measureText(visible(text)).width;
 }
 
 /** @param {HTMLElement | SVGElement} node @param {Record<string, any> | null | undefined} properties @param {any[]} children */
-function filled(node, properties, children) {
+function fill(node, properties, children) {
   for (const [name, value] of Object.entries(properties || {})) {
     if (value === null || value === undefined || value === false) continue;
     if (name.startsWith("on")) node.addEventListener(name.slice(2), value);
-    else if (name === "style") node.style.cssText = value; // which strict policies allow, unlike the attribute
+    else if (name === "style") node.style.cssText = value; // strict policies allow this, but not the style attribute
     else node.setAttribute(name, value === true ? "" : visible(value));
   }
   for (const child of children.flat(Infinity)) {
@@ -55,7 +55,7 @@ function filled(node, properties, children) {
   return node;
 }
 
-/** Text of the trace: isolated, so that its direction does not spill over. @param {unknown} text @param {string} [name] */
+/** Wraps a string from the trace, so that its writing direction does not affect its surroundings. @param {unknown} text @param {string} [name] */
 export function traced(text, name) {
   return el("bdi", { class: name }, text);
 }
@@ -79,8 +79,8 @@ export function plural(count, noun) {
 const UNITS = [[1e9, "s"], [1e6, "ms"], [1e3, "µs"], [1, "ns"]];
 
 /**
- * A time since the beginning, in the unit that fits it, as exact as steps between neighbours ask.
- * @param {number} value @param {string} unit `ns`, or nothing for counts @param {number} [step] @param {number} [largest] of those beside it
+ * Formats a time since the start in a suitable unit, with enough digits to tell apart values that are `step` apart.
+ * @param {number} value @param {string} unit `ns`, or empty for counts @param {number} [step] @param {number} [largest] the largest value shown with it
  */
 export function timeText(value, unit, step, largest = value) {
   if (!unit) return number(Math.round(value));

@@ -1,5 +1,5 @@
 // @ts-check
-// Draws a stretch of a run: messages, operations and events, or their density.
+// Draws the visible part of a run: messages, operations and events, or their density.
 
 import { FAULT, INFO, INTERNAL, INVOKE, RECEIVE, SEND } from "./events.js";
 import { shortened } from "./dom.js";
@@ -14,13 +14,13 @@ import { storyMessages } from "./story.js";
  * @typedef {{pen: CanvasRenderingContext2D, events: Events, lanes: Lane[], lane: Map<number, Lane>, left: number, right: number,
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,
  *   spans: Map<number, [number, number]>, colours: import("./theme.js").Theme, labels: Labels, story: Step[],
- *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, veils: import("./veils.js").Veil[],
+ *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, gaps: import("./gaps.js").Gap[],
  *   drawn: (lane: Lane) => number[]}} Scene drawn: the events of a lane that are drawn one by one
  */
 
 const TAU = 2 * Math.PI;
 
-/** How many events there are, where they are too many to be told apart. @param {Scene} s @param {import("./axis.js").Axis} axis @param {(value: number) => boolean} [where] if not everywhere */
+/** Draws the density of events where there are too many to tell apart. @param {Scene} s @param {import("./axis.js").Axis} axis @param {(value: number) => boolean} [where] limits the axis values to draw */
 export function drawDensity(s, axis, where) {
   const { pen, colours } = s;
   const step = 2;
@@ -49,7 +49,7 @@ export function drawDensity(s, axis, where) {
   }
 }
 
-/** Invocations of the operations in view: those with an end there, and one that lasts throughout. @param {Scene} s @param {Lane} lane */
+/** The invocations of the operations in view: those that start or end there, and one that spans the view. @param {Scene} s @param {Lane} lane */
 function operationsOf(s, lane) {
   const { partner, lanes } = s.events;
   const [low] = /** @type {[number, number]} */ (s.spans.get(lane.process));
@@ -58,12 +58,12 @@ function operationsOf(s, lane) {
   return new Set(ends.map((event) => Math.min(event, partner.get(event) ?? event)));
 }
 
-/** Operations, from invocation to answer. One that has no room for its words is only a line. @param {Scene} s */
+/** Draws operations from invocation to response. One that has no room for its label is only a line. @param {Scene} s */
 export function drawOperations(s) {
   const { pen, colours, events } = s;
-  const told = new Set(s.story.flatMap((step) => [step.event, events.partner.get(step.event)]));
+  const inStory = new Set(s.story.flatMap((step) => [step.event, events.partner.get(step.event)]));
   const blamed = new Set(s.story.filter((step) => step.rival || step === s.story.at(-1)).map((step) => step.event));
-  const all = s.lanes.flatMap((lane) => [...operationsOf(s, lane)].map((begin) => ({ lane, begin, strong: told.has(begin) })));
+  const all = s.lanes.flatMap((lane) => [...operationsOf(s, lane)].map((begin) => ({ lane, begin, strong: inStory.has(begin) })));
   const placed = all.sort((a, b) => Number(b.strong) - Number(a.strong)).map(({ lane, begin, strong }) => {
     const end = events.partner.get(begin) ?? begin;
     const open = begin === end || events.kind[end] === INFO;
@@ -98,7 +98,7 @@ export function drawOperations(s) {
   }
 }
 
-/** Messages to and from what is drawn; those that carry the story stand out. @param {Scene} s @param {number} shown @param {boolean} inferred */
+/** Draws the messages to and from the drawn events, and highlights those of the story. @param {Scene} s @param {number} shown @param {boolean} inferred */
 export function drawMessages(s, shown, inferred) {
   const { pen, colours, events, cone } = s;
   const { received, sent, arrival, departure, sibling } = events;
@@ -111,7 +111,7 @@ export function drawMessages(s, shown, inferred) {
     const [from, to] = ends.map((event) => s.lane.get(events.process[event]));
     if (!from || !to) return;
     const related = cone && ends.every((event) => relation(events, cone, event) !== "concurrent");
-    pen.strokeStyle = pen.fillStyle = !strong ? colours.muted : ends[0] > ends[1] ? s.broken : colours.ink; // backwards: a cycle
+    pen.strokeStyle = pen.fillStyle = !strong ? colours.muted : ends[0] > ends[1] ? s.broken : colours.ink; // a backward message means a cycle
     pen.lineWidth = strong ? 2.2 : 0.9;
     pen.globalAlpha = strong ? 1 : cone ? (related ? 0.8 : 0.15) : s.story.length ? 0.4 : 0.65;
     arrow(pen, s.x(ends[0]), from.wire, s.x(ends[1]), to.wire, strong || shown < 260, s.story.some((step) => step.event === ends[1]) ? 12 : 5);
@@ -140,7 +140,7 @@ export function arrow(pen, x1, y1, x2, y2, head, gap) {
   pen.fill();
 }
 
-/** Draws local events that touch each other as one box with their number. Returns the others. @param {Scene} s @param {Lane} lane */
+/** Draws touching local events as one box with their count, and returns the other events. @param {Scene} s @param {Lane} lane */
 function collapseLocalRuns(s, lane) {
   const { pen, colours, events } = s;
   const local = (/** @type {number} */ event) => events.kind[event] === INTERNAL && events.arrival[event] < 0 && events.departure[event] < 0;
@@ -165,13 +165,13 @@ function collapseLocalRuns(s, lane) {
   });
 }
 
-/** Events: filled where something is sent or done, open where something arrives. @param {Scene} s @param {number} shown */
+/** Draws the events: a hollow dot for a receive, a filled one otherwise. @param {Scene} s @param {number} shown */
 export function drawEvents(s, shown) {
   const { pen, colours, events } = s;
   const radius = shown < 150 ? 3.5 : shown < 700 ? 2.5 : 1.6;
-  const worded = shown < 420;
-  const told = new Set(s.story.map((step) => step.event));
-  const crowded = shown > (s.right - s.left) / (told.size ? 15 : 7); // words would drown the arrows, and those of the story
+  const labelled = shown < 420;
+  const inStory = new Set(s.story.map((step) => step.event));
+  const crowded = shown > (s.right - s.left) / (inStory.size ? 15 : 7); // labels would hide the arrows and the story
   /** @type {[number, Lane][]} */
   const words = [];
   for (const lane of s.lanes) {
@@ -193,21 +193,21 @@ export function drawEvents(s, shown) {
         pen.arc(x, y, radius - 1.4, 0, TAU);
         pen.fill();
       }
-      if (events.marks.lost.has(event) && worded) {
+      if (events.marks.lost.has(event) && labelled) {
         cross(pen, x + 9, y + 9, colours.muted);
         s.labels.take({ x: x + 5, y: y + 5, width: 8, height: 8 });
       }
-      if (worded && !crowded && !told.has(event) && lane.height > 24 && !(kind >= INVOKE && kind <= INFO)) words.push([event, lane]);
+      if (labelled && !crowded && !inStory.has(event) && lane.height > 24 && !(kind >= INVOKE && kind <= INFO)) words.push([event, lane]);
     }
   }
   pen.globalAlpha = 1;
   nameEvents(s, words);
 }
 
-/** Words at events, each on a stem that says whose they are. @param {Scene} s @param {[number, Lane][]} named */
+/** Labels events, each with a stem that points at its event. @param {Scene} s @param {[number, Lane][]} named */
 function nameEvents(s, named) {
   const { pen, colours, events } = s;
-  // What a process does by itself says more than that a message passed.
+  // Local actions are more informative than messages, so they are labelled first.
   named.sort(([a], [b]) => Number(isMessage(events, a)) - Number(isMessage(events, b)));
   pen.font = `10.5px ${colours.sans}`;
   pen.fillStyle = colours.muted;
@@ -242,7 +242,7 @@ function cross(pen, x, y, colour) {
   pen.stroke();
 }
 
-/** How far the past of the chosen event reaches at each process, and where its future begins. @param {Scene} s @param {number[]} path messages to a second one */
+/** Marks where the selected event's past ends and its future starts at each process. @param {Scene} s @param {number[]} path the messages that lead to a second selected event */
 export function drawCone(s, path) {
   const { pen, colours, events, cone } = s;
   if (!cone) return;

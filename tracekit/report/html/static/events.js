@@ -1,5 +1,5 @@
 // @ts-check
-// The events of a run as arrays. An event is its number in the one order of all, causes before their effects.
+// The events of a run as arrays. An event is identified by its number in a total order that respects causality.
 
 import { integers, offsets, pause, readable } from "./packing.js";
 
@@ -13,28 +13,28 @@ export const FAIL = 5;
 export const INFO = 6;
 export const FAULT = 9;
 
-/** @typedef {{name: string, literal: boolean, at: (event: number) => string | null}} Field literal: its texts are JSON */
+/** @typedef {{name: string, literal: boolean, at: (event: number) => string | null}} Field literal: its values are JSON */
 
 export class Events {
-  /** Where each process begins in program order; the events of each; the place of each event at its process, from 0. */
+  /** Each process's offset in program order, each process's events, and each event's index within its process. */
   start = new Uint32Array(0);
   /** @type {Uint32Array[]} */
   lanes = [];
   index = new Uint32Array(0);
-  /** The first message (a place in `received`) that an event received, and the first that it sent; -1: none. */
+  /** The first message that each event received and the first that it sent, as indexes into `received`, or -1. */
   arrival = new Int32Array(0);
   departure = new Int32Array(0);
-  /** The next message with the same send: a broadcast has several. */
+  /** The next message of the same send. A broadcast has several. */
   sibling = new Int32Array(0);
-  /** The other end of an operation; an invocation without one has itself. @type {Map<number, number>} */
+  /** The other end of each operation. An invocation without a completion maps to itself. @type {Map<number, number>} */
   partner = new Map();
   /** @type {Map<string, Field>} */
   fields = new Map();
-  /** What events did, as the page tells it; not of all, where they are many. @type {Map<number, string>} */
-  told = new Map();
-  /** The recorded places of events in program order, where some are missing. @type {import("./packing.js").Numbers | null} */
+  /** The descriptions that come with the page. In a large run, only some events have one. @type {Map<number, string>} */
+  descriptions = new Map();
+  /** The recorded sequence numbers in program order, if they have gaps. @type {import("./packing.js").Numbers | null} */
   seq = null;
-  /** Where the page has only a part of the run (see `part.py`). @type {{place: any, rank: any, stretches: any} | null} */
+  /** Set if the page has only part of the run (see `part.py`). @type {{place: any, rank: any, stretches: any} | null} */
   part = null;
   /** @type {Promise<void> | null} */
   reading = null;
@@ -58,7 +58,7 @@ export class Events {
     this.time = time;
     this.process = columns.process;
     this.kind = columns.kind;
-    /** Messages in the order in which they arrived: numbers of the receives, and of the sends. */
+    /** The messages in order of arrival: the event numbers of their receives and of their sends. */
     this.received = columns.received;
     this.sent = new Uint32Array(this.received.length);
     for (let k = 0; k < this.sent.length; k++) this.sent[k] = this.received[k] - columns.distance[k];
@@ -68,7 +68,7 @@ export class Events {
     this.#links(columns.invoked, columns.lasts);
   }
 
-  /** Each process's events in program order, back to back in one array. */
+  /** Lays out each process's events in program order, back to back in one array. */
   #lanes() {
     const { count, process } = this;
     this.start = new Uint32Array(this.processes.length + 1);
@@ -101,7 +101,7 @@ export class Events {
     }
   }
 
-  /** What was recorded, column by column, and the words that come with the page. The picture can do without for a while. */
+  /** Unpacks the recorded fields and the descriptions. The diagram can be drawn before this finishes. */
   read() {
     this.reading = this.reading || this.#read();
     return this.reading;
@@ -110,7 +110,7 @@ export class Events {
   async #read() {
     const { words, fields } = this.packed;
     const [at, text] = await Promise.all([integers(words.at), readable(words)]);
-    for (let k = 0; k < at.length; k++) this.told.set(at[k], text(k));
+    for (let k = 0; k < at.length; k++) this.descriptions.set(at[k], text(k));
     /** @type {any[]} */
     const places = [];
     for (const [k, field] of fields.entries()) {
@@ -120,26 +120,26 @@ export class Events {
       const rows = places[k];
       this.fields.set(field.name, { name: field.name, literal: field.list || field.texts === undefined, at: (event) => {
         const place = this.start[this.process[event]] + this.index[event];
-        const found = rows ? search(rows, place) : place;
-        return rows && rows[found] !== place ? null : value(found, field.moving ? this.time[event] : 0);
+        const at = rows ? search(rows, place) : place;
+        return rows && rows[at] !== place ? null : value(at, field.moving ? this.time[event] : 0);
       } });
     }
   }
 
-  /** How many events the whole run has before one; `count` gives all of them. @param {number} event @returns {number} */
+  /** How many events precede this one in the whole run. For `count`, the total. @param {number} event @returns {number} */
   place(event) {
     if (!this.part) return event;
     return event < this.count ? this.part.place[event] : this.part.place[this.count - 1] + 1;
   }
 
-  /** The same for one process, by a place in its lane. @param {number} process @param {number} index @returns {number} */
+  /** Like `place`, but within one process, given an index into its lane. @param {number} process @param {number} index @returns {number} */
   rank(process, index) {
     if (!this.part || !index) return index;
     const at = this.start[process] + index;
     return index < this.lanes[process].length ? this.part.rank[at] : this.part.rank[at - 1] + 1;
   }
 
-  /** Whether the page has every event between two. @param {number} one @param {number} other */
+  /** Whether the page has every event between these two. @param {number} one @param {number} other */
   complete(one, other) {
     return this.place(other) - this.place(one) === other - one;
   }
@@ -150,7 +150,7 @@ export class Events {
     return `${this.processes[this.process[event]]}:${this.seq ? this.seq[this.start[this.process[event]] + own] : own}`;
   }
 
-  /** The event of that name, -1 where there is none. @param {string} name */
+  /** The event with this name, or -1. @param {string} name */
   find(name) {
     const cut = name.lastIndexOf(":");
     const lane = this.lanes[this.processes.indexOf(name.slice(0, cut))];
@@ -163,14 +163,14 @@ export class Events {
 
   /** @param {string} field @param {number} event */
   value(field, event) {
-    const found = this.fields.get(field);
-    return found ? found.at(event) : null;
+    const column = this.fields.get(field);
+    return column ? column.at(event) : null;
   }
 
-  /** What an event did: as told in the page, else made of its name. @param {number} event @returns {string} */
+  /** An event's description from the page, or else one built from its name. @param {number} event @returns {string} */
   words(event) {
-    const told = this.told.get(event);
-    if (told !== undefined) return told;
+    const description = this.descriptions.get(event);
+    if (description !== undefined) return description;
     const kind = this.kind[event];
     if (kind >= INVOKE && kind <= INFO) return `${KINDS[kind]} ${this.operation(event)}`;
     const name = (this.value("name", event) || "").replace(/^[a-z]+\./, "").replace(/_/g, " ");
@@ -178,35 +178,35 @@ export class Events {
     return name ? verb + name : KINDS[kind];
   }
 
-  /** A few words, for beside the event: without the message and its other end, which the picture shows. @param {number} event */
+  /** A short label for an event. It omits the message id and the peer, which the diagram already shows. @param {number} event */
   label(event) {
     const parts = this.words(event).split(", ").filter((part) => !/^message \S+$/.test(part));
     const kind = this.kind[event];
     if (kind !== SEND && kind !== RECEIVE) return parts.join(", ");
     const did = parts.slice(1).filter((part) => /^[a-z]+s /.test(part)); // "stores entry 2", but not "view 0"
-    const said = did.length && kind === RECEIVE ? did : parts;
-    return said.join(", ").replace(/^(sends|receives) /, "").replace(/,? (from|to) \S+$/, "");
+    const kept = did.length && kind === RECEIVE ? did : parts;
+    return kept.join(", ").replace(/^(sends|receives) /, "").replace(/,? (from|to) \S+$/, "");
   }
 
-  /** An operation with its answer: `read k2 → nil`, `write k2 7`. @param {number} event either end of it */
+  /** An operation with its result: `read k2 → nil`, `write k2 7`. @param {number} event either end of it */
   operation(event) {
     const other = this.partner.get(event) ?? event;
     const [begin, end] = [Math.min(event, other), Math.max(event, other)];
     const part = (/** @type {string} */ field) => this.value(field, begin) ?? this.value(field, end);
-    const asked = this.value("value", begin);
-    const told = this.value("value", end);
-    const what = [part("f") || "call", part("key"), this.kind[begin] === INVOKE ? asked : null].filter((text) => text !== null);
+    const argument = this.value("value", begin);
+    const result = this.value("value", end);
+    const what = [part("f") || "call", part("key"), this.kind[begin] === INVOKE ? argument : null].filter((text) => text !== null);
     const outcome = this.kind[end];
     if (outcome === FAIL) return `${what.join(" ")} failed`;
     if (outcome !== OK) return `${what.join(" ")} ?`;
     const unread = !this.fields.has("value") && [...this.packed.omitted, ...this.packed.fields.map((/** @type {any} */ field) => field.name)].includes("value");
     if (unread || part("f") === "txn") return what.join(" ");
-    if (told === null || told === "null") return asked === null ? `${what.join(" ")} → nil` : what.join(" ");
-    return told === asked ? what.join(" ") : `${what.join(" ")} → ${told}`;
+    if (result === null || result === "null") return argument === null ? `${what.join(" ")} → nil` : what.join(" ");
+    return result === argument ? what.join(" ") : `${what.join(" ")} → ${result}`;
   }
 }
 
-/** The first place of a sorted array whose value is not smaller. @param {ArrayLike<number>} sorted @param {number} value */
+/** Binary search: the first index whose value is at least `value`. @param {ArrayLike<number>} sorted @param {number} value */
 export function search(sorted, value) {
   let low = 0;
   let high = sorted.length;

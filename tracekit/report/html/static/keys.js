@@ -1,5 +1,5 @@
 // @ts-check
-// The keyboard.
+// Keyboard shortcuts.
 
 import { button, el } from "./dom.js";
 
@@ -31,8 +31,8 @@ function help() {
 /** @param {KeyboardEvent} key @param {import("./report.js").Report} report @param {() => void} switchTheme */
 export function press(key, report, switchTheme) {
   const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(document.activeElement?.tagName || "");
-  const { stretch } = report;
-  if (key.ctrlKey || key.metaKey || key.altKey || typing || !stretch || document.querySelector("dialog[open]")) return;
+  const { viewport } = report;
+  if (key.ctrlKey || key.metaKey || key.altKey || typing || !viewport || document.querySelector("dialog[open]")) return;
   /** @type {Record<string, () => void>} */
   const actions = {
     n: () => report.turn(1),
@@ -40,13 +40,13 @@ export function press(key, report, switchTheme) {
     ArrowRight: () => report.goTo(report.step + 1),
     ArrowLeft: () => report.goTo(report.step < 0 ? Infinity : Math.max(0, report.step - 1)),
     "/": () => /** @type {HTMLElement} */ (report.root.querySelector("input[type=search]")).focus(),
-    "+": () => stretch.scale(1.6),
-    "-": () => stretch.scale(1 / 1.6),
-    ",": () => stretch.pan(-0.25),
-    ".": () => stretch.pan(0.25),
-    f: () => stretch.fit(),
-    w: () => stretch.whole(),
-    t: () => report.setAxis(stretch.wanted === "time" ? "order" : "time"),
+    "+": () => viewport.scale(1.6),
+    "-": () => viewport.scale(1 / 1.6),
+    ",": () => viewport.pan(-0.25),
+    ".": () => viewport.pan(0.25),
+    f: () => viewport.fit(),
+    w: () => viewport.whole(),
+    t: () => report.setAxis(viewport.axisName === "time" ? "order" : "time"),
     x: () => report.toggleCut(),
     d: switchTheme,
     Escape: () => report.choose(-1, false),

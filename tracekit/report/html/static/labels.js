@@ -1,5 +1,5 @@
 // @ts-check
-// Texts on a canvas that do not cover each other: each takes the first free place of those it may have.
+// Places labels on a canvas without overlap. Each label takes the first free position among its candidates.
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Box */
 
@@ -26,8 +26,8 @@ export class Labels {
   }
 
   /**
-   * Writes lines at the first of some places (left, top) that is free. Returns whether there was one.
-   * @param {string[]} lines @param {[number, number][]} places @param {number} size of a line
+   * Writes lines at the first free position (left, top). Returns whether there was one.
+   * @param {string[]} lines @param {[number, number][]} places @param {number} size the line height
    */
   write(lines, places, size) {
     const place = this.place(lines, places, size);
@@ -35,7 +35,7 @@ export class Labels {
     return place !== null;
   }
 
-  /** Writes lines with a rim, so that they can be read over arrows. @param {string[]} lines @param {[number, number]} place @param {number} size @param {string} rim its colour */
+  /** Writes lines with an outline, so that they stay readable over arrows. @param {string[]} lines @param {[number, number]} place @param {number} size @param {string} rim its colour */
   outlined(lines, [x, y], size, rim) {
     const { pen } = this;
     Object.assign(pen, { lineWidth: size / 4, lineJoin: "round", strokeStyle: rim, globalAlpha: size > 12 ? 0.8 : 0.4 });
@@ -44,7 +44,7 @@ export class Labels {
     lines.forEach((line, k) => pen.fillText(line, x, y + size * (k + 0.8)));
   }
 
-  /** Takes the first place that is free, and writes nothing yet. @param {string[]} lines @param {[number, number][]} places @param {number} size @returns {[number, number] | null} */
+  /** Reserves the first free position without writing anything. @param {string[]} lines @param {[number, number][]} places @param {number} size @returns {[number, number] | null} */
   place(lines, places, size) {
     const width = Math.max(...lines.map((line) => this.pen.measureText(line).width));
     for (const [left, top] of places) {
@@ -57,10 +57,10 @@ export class Labels {
     return null;
   }
 
-  /** Breaks a text into lines of at most a width; at most so many, the last one cut. @param {string} text @param {number} width @param {number} most */
+  /** Wraps a string to a width. If it needs more than `most` lines, the last is truncated. @param {string} text @param {number} width @param {number} most */
   wrapped(text, width, most) {
     const whole = this.pen.measureText(text).width;
-    width = whole <= 1.25 * width ? whole : Math.min(1.3 * width, (whole / Math.min(most, Math.ceil(whole / width))) * 1.14); // lines alike
+    width = whole <= 1.25 * width ? whole : Math.min(1.3 * width, (whole / Math.min(most, Math.ceil(whole / width))) * 1.14); // balance the lines
     /** @type {string[]} */
     const lines = [];
     for (const word of text.split(" ")) {

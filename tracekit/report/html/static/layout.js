@@ -1,5 +1,5 @@
 // @ts-check
-// How processes share the height: those of the story most of it; where all do not fit, the others give way.
+// Divides the height among the processes. Those in the story get most of it, and the others are hidden if space runs out.
 
 /** @typedef {{process: number, top: number, height: number, middle: number, wire: number, main: boolean, name?: string}} Lane wire: where messages arrive, below a client's operations */
 
@@ -7,8 +7,8 @@ const MAIN = { least: 34, most: 140, share: 4 };
 const OTHER = { least: 17, most: 100, share: 1 };
 
 /**
- * @param {number[]} processes those that have a lane @param {Set<number>} story processes with a step; none: all are alike
- * @param {Set<number>} clients @param {number} height @param {boolean} all whether to show all, higher than there is room for
+ * @param {number[]} processes those that have a lane @param {Set<number>} story the processes with a step; if empty, all are equal
+ * @param {Set<number>} clients @param {number} height @param {boolean} all show every lane, even if that exceeds the height
  * @returns {{lanes: Lane[], height: number, hidden: number}}
  */
 export function layout(processes, story, clients, height, all) {
@@ -25,7 +25,7 @@ export function layout(processes, story, clients, height, all) {
   const shares = shown.reduce((sum, p) => sum + kind(p).share, 0);
   const spare = Math.max(0, height - least());
   const mains = story.size ? shown.filter(main).length : 0;
-  const unused = mains * Math.max(0, MAIN.least + (spare * MAIN.share) / shares - MAIN.most); // goes to the others
+  const unused = mains * Math.max(0, MAIN.least + (spare * MAIN.share) / shares - MAIN.most); // this goes to the other lanes
   let top = 0;
   const lanes = shown.map((process) => {
     const { least: low, most, share } = kind(process);
@@ -39,12 +39,12 @@ export function layout(processes, story, clients, height, all) {
 }
 
 /**
- * The lanes that somebody asks for, from the top: `n2 n*` has n2 first, `-admin` all but that, `n* [c*]` one lane for all clients.
- * @param {string} wish @param {string[]} names of all processes @param {number[]} processes those that may have a lane
+ * Parses the user's choice of lanes: `n2 n*` puts n2 first, `-admin` hides admin, `n* [c*]` merges all clients into one lane.
+ * @param {string} laneSpec @param {string[]} names of all processes @param {number[]} processes those that may have a lane
  * @returns {{name: string, members: number[]}[]}
  */
-export function arranged(wish, names, processes) {
-  const words = [...wish.match(/\S+/g) || []];
+export function arrangeLanes(laneSpec, names, processes) {
+  const words = [...laneSpec.match(/\S+/g) || []];
   const left = new Set(processes);
   const take = (/** @type {string} */ glob) => {
     const pattern = new RegExp(`^${glob.replace(/[^\w*]/g, "\\$&").replace(/\*+/g, ".*")}$`, "s");

@@ -1,17 +1,17 @@
 // @ts-check
-// The first events in view as lines of a log; after a search, those that it found.
+// Lists the first events in view like a log, or the matches after a search.
 
 import { button, el, shortened, traced } from "./dom.js";
 
 const LINES = 20;
 
-/** @param {import("./stretch.js").Stretch} stretch @returns {number[]} */
-export function firstInView(stretch) {
-  const [first, last] = stretch.seen();
+/** @param {import("./viewport.js").Viewport} viewport @returns {number[]} */
+export function firstInView(viewport) {
+  const [first, last] = viewport.seen();
   const listed = [];
   for (let event = Math.max(0, first); event <= last && listed.length < LINES; event++) {
-    if (!stretch.found && !stretch.run.events.complete(first, event)) break; // a log with gaps would mislead
-    if (stretch.scene?.lane.has(stretch.run.events.process[event]) && (stretch.found?.has(event) ?? true)) listed.push(event);
+    if (!viewport.found && !viewport.run.events.complete(first, event)) break; // a log with gaps would mislead
+    if (viewport.scene?.lane.has(viewport.run.events.process[event]) && (viewport.found?.has(event) ?? true)) listed.push(event);
   }
   return listed;
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// The whole run, always there: how much happened, who led, faults, violations. Its window is the scroll bar.
+// An overview of the whole run: event density, leaders, faults and violations. Its window acts as the scroll bar.
 
 import { timeAxis } from "./axis.js";
 import { el, timeText } from "./dom.js";
@@ -11,10 +11,10 @@ const BAND = 7;
 export class Minimap {
   width = 0;
 
-  /** @param {any} run @param {import("./stretch.js").Stretch} stretch @param {(id: string) => void} open what a click on a violation does */
-  constructor(run, stretch, open) {
+  /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {(id: string) => void} open called when a violation is clicked */
+  constructor(run, viewport, open) {
     this.run = run;
-    this.stretch = stretch;
+    this.viewport = viewport;
     this.canvas = /** @type {HTMLCanvasElement} */ (el("canvas", { "aria-hidden": "true",
       title: "The whole run. Bars: events. Colours: leaders. Grey: faults. ×: crashes. ▼: findings. Drag to go there." }));
     this.root = el("div", { class: "minimap" }, this.canvas);
@@ -44,7 +44,7 @@ export class Minimap {
       else if (this.brush !== null) this.#go(Math.min(this.brush, event.offsetX), Math.max(this.brush, event.offsetX));
     });
     this.canvas.addEventListener("pointerup", (event) => {
-      if (grip === null && this.brush !== null && Math.abs(event.offsetX - (this.brush ?? 0)) < 4) { // a click: there
+      if (grip === null && this.brush !== null && Math.abs(event.offsetX - (this.brush ?? 0)) < 4) { // a click centres the view there
         const half = Math.min((this.#window()[1] - this.#window()[0]) / 2, 0.04 * this.canvas.clientWidth);
         this.#go(event.offsetX - half, event.offsetX + half);
       }
@@ -53,7 +53,7 @@ export class Minimap {
     new ResizeObserver(() => this.paint()).observe(this.root);
   }
 
-  /** When events happened, never going back as clocks may. @returns {Float64Array} */
+  /** The events' times, made monotonic because clocks may go back. @returns {Float64Array} */
   get #time() {
     this.run.reach ??= timeAxis(this.run.events).reach;
     return this.run.reach;
@@ -65,21 +65,21 @@ export class Minimap {
   }
 
   #window() {
-    const [from, to] = this.stretch.seen();
+    const [from, to] = this.viewport.seen();
     const begin = from ? this.#x(from) : 4;
     return [begin, Math.max(this.#x(to), begin + 3)];
   }
 
-  /** Shows what lies between two places. @param {number} from @param {number} to */
+  /** Moves the view to the range between two pixel positions. @param {number} from @param {number} to */
   #go(from, to) {
     const time = this.#time;
     const at = (/** @type {number} */ x) => search(time, ((x - 4) / (this.canvas.clientWidth - 8)) * this.run.time.end);
     const last = time.length - 1;
-    const { x } = this.stretch.axis;
-    this.stretch.show(x[Math.min(at(from), last)], x[Math.min(at(to), last)]);
+    const { x } = this.viewport.axis;
+    this.viewport.show(x[Math.min(at(from), last)], x[Math.min(at(to), last)]);
   }
 
-  /** Everything but the window. */
+  /** Paints everything except the window. */
   paint() {
     const { clientWidth: width } = this.root;
     if (!width) return;
@@ -104,13 +104,13 @@ export class Minimap {
       before = next;
     }
     const most = counts.reduce((a, b) => Math.max(a, b), 1);
-    pen.fillStyle = this.run.time.unit ? theme.muted : theme.lineStrong; // without a clock the density says little
+    pen.fillStyle = this.run.time.unit ? theme.muted : theme.lineStrong; // without a clock, the density means little
     counts.forEach((count, k) => count && pen.fillRect(k, HEIGHT - Math.max(1, (count / most) * (HEIGHT - 20)), 1, HEIGHT));
-    const reigns = [];
+    const leaderships = [];
     for (const { at, phase, leads } of phases ? phases.lanes : []) {
-      for (let k = 0; k < at.length; k++) if (leads[k]) reigns.push([phase[k], this.#x(at[k]), k + 1 < at.length ? this.#x(at[k + 1]) : width - 4]);
+      for (let k = 0; k < at.length; k++) if (leads[k]) leaderships.push([phase[k], this.#x(at[k]), k + 1 < at.length ? this.#x(at[k + 1]) : width - 4]);
     }
-    for (const [phase, begin, end] of reigns.sort(([a], [b]) => a - b)) { // a deposed leader lies below its successor
+    for (const [phase, begin, end] of leaderships.sort(([a], [b]) => a - b)) { // a deposed leader is painted under its successor
       pen.fillStyle = theme.phase(phase);
       pen.fillRect(begin, 0, Math.max(1, end - begin), BAND);
     }
@@ -130,7 +130,7 @@ export class Minimap {
     this.move();
   }
 
-  /** The window. */
+  /** Paints the window. */
   move() {
     const pen = /** @type {CanvasRenderingContext2D} */ (this.canvas.getContext("2d"));
     if (!this.back.width) return;

@@ -1,12 +1,12 @@
 // @ts-check
-// Happens-before over the whole run, in one pass over its messages: they stand in an order that respects it.
+// Happens-before over the whole run. One pass over the messages is enough, because they are in causal order.
 
 import { FAULT } from "./events.js";
 
 /** @typedef {import("./events.js").Events} Events */
 
 /**
- * How many first events of each process happen before an event, itself included.
+ * How many events of each process happen before an event, counting the event itself.
  * @param {Events} events @param {number} event
  */
 export function past(events, event) {
@@ -23,8 +23,8 @@ export function past(events, event) {
 }
 
 /**
- * The first event of each process that an event happens before or is, by its place there; where there is none, how many
- * events the process has.
+ * For each process, the index of its first event in the future of an event, counting the event itself. If there is none,
+ * the process's number of events.
  * @param {Events} events @param {number} event
  */
 export function future(events, event) {
@@ -41,8 +41,8 @@ export function future(events, event) {
 }
 
 /**
- * An event's past and future, counted over the whole run. Faults are outside of the order. Where the page has only
- * a part of the run, they are at least that large.
+ * An event's past and future, counted over the whole run. Faults are not part of the order. If the page has only
+ * part of the run, the counts are lower bounds.
  * @param {Events} events @param {number} event
  */
 export function cone(events, event) {
@@ -70,14 +70,13 @@ export function relation(events, cone, other) {
 }
 
 /**
- * A chain of messages from one event to another, each as its place in `received`, by which the news came first; null
- * where none leads there.
+ * The earliest chain of messages from one event to another, as indexes into `received`, or null if there is none.
  * @param {Events} events @param {number} first @param {number} second @returns {number[] | null}
  */
 export function path(events, first, second) {
   const { process, index, received, sent } = events;
   if (process[first] === process[second]) return first <= second ? [] : null;
-  /** By process the message that brought the news. @type {Map<number, number>} */
+  /** The first message of a chain to reach each process. @type {Map<number, number>} */
   const by = new Map();
   const since = Uint32Array.from(events.lanes, (lane) => lane.length);
   since[process[first]] = index[first];

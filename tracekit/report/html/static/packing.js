@@ -1,5 +1,5 @@
 // @ts-check
-// Unpacks the columns that `packing.py` packed: planes of bytes, compressed, of values or of their differences.
+// Unpacks the columns from `packing.py`: compressed byte planes of values or of their differences.
 
 /**
  * @typedef {Uint8Array | Uint16Array | Uint32Array | Int32Array | Float64Array} Numbers
@@ -8,22 +8,22 @@
  */
 
 /** @param {string} text @returns {Promise<Uint8Array>} */
-async function inflated(text) {
+async function inflate(text) {
   if (!text) return new Uint8Array(0);
-  const bytes = /** @type {any} */ (Uint8Array).fromBase64?.(text) ?? decoded(text);
+  const bytes = /** @type {any} */ (Uint8Array).fromBase64?.(text) ?? decodeBase64(text);
   const stream = /** @type {ReadableStream} */ (new Response(bytes).body).pipeThrough(new DecompressionStream("gzip"));
   return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
-/** For browsers that cannot do it themselves. @param {string} text in base64 */
-function decoded(text) {
+/** A fallback for browsers without `Uint8Array.fromBase64`. @param {string} text in base64 */
+function decodeBase64(text) {
   const packed = atob(text);
   const bytes = new Uint8Array(packed.length);
   for (let i = 0; i < packed.length; i++) bytes[i] = packed.charCodeAt(i);
   return bytes;
 }
 
-/** Lets the browser answer its user between two long computations. Timers would be slowed down in hidden tabs. */
+/** Yields to the browser between two long computations. Timers would be throttled in hidden tabs. */
 export function pause() {
   return new Promise((resolve) => {
     const { port1, port2 } = new MessageChannel();
@@ -34,7 +34,7 @@ export function pause() {
 
 /** @param {string} text */
 export async function unpackedText(text) {
-  return new TextDecoder().decode(await inflated(text));
+  return new TextDecoder().decode(await inflate(text));
 }
 
 /** @param {number} top @param {number} count @returns {Numbers} the smallest array that holds it */
@@ -44,20 +44,20 @@ function arrayFor(top, count) {
   return top < 2 ** 32 ? new Uint32Array(count) : new Float64Array(count);
 }
 
-/** What is added to the column's origin. @param {Packed} packed @returns {Promise<Numbers>} */
+/** The offsets of a column's values from its origin. @param {Packed} packed @returns {Promise<Numbers>} */
 export async function offsets(packed) {
   const { count, width = 8, steps, top = 0 } = packed;
-  const bytes = await inflated(packed.data);
+  const bytes = await inflate(packed.data);
   if (packed.float) return doubles(bytes, count);
   if (width === 1 && !steps) return bytes;
   await pause();
   const out = arrayFor(top, count);
   let value = 0;
   for (let i = 0; i < count; i++) {
-    let found = 0;
-    for (let plane = width - 1; plane >= 0; plane--) found = found * 256 + bytes[plane * count + i];
-    if (steps) value += found & 1 ? -(found + 1) / 2 : found / 2;
-    else value = found;
+    let raw = 0;
+    for (let plane = width - 1; plane >= 0; plane--) raw = raw * 256 + bytes[plane * count + i];
+    if (steps) value += raw & 1 ? -(raw + 1) / 2 : raw / 2;
+    else value = raw;
     out[i] = value;
   }
   return out;
@@ -70,27 +70,27 @@ function doubles(planes, count) {
   return new Float64Array(bytes.buffer);
 }
 
-/** The values themselves, where they are small. @param {Packed} packed @returns {Promise<Numbers>} */
+/** The values of a column of safe integers. @param {Packed} packed @returns {Promise<Numbers>} */
 export async function integers(packed) {
-  const found = await offsets(packed);
+  const raw = await offsets(packed);
   const origin = Number(packed.origin || 0);
-  if (!origin) return found;
-  const out = Math.abs(origin) + (packed.top || 0) < 2 ** 31 ? new Int32Array(found.length) : new Float64Array(found.length);
-  for (let i = 0; i < found.length; i++) out[i] = found[i] + origin;
+  if (!origin) return raw;
+  const out = Math.abs(origin) + (packed.top || 0) < 2 ** 31 ? new Int32Array(raw.length) : new Float64Array(raw.length);
+  for (let i = 0; i < raw.length; i++) out[i] = raw[i] + origin;
   return out;
 }
 
-/** A column's values as texts, by their place; more: what has moved since. @param {Packed} packed @returns {Promise<(place: number, more?: number) => string>} */
+/** Returns a function that formats the value at an index. `more` is added to it, for columns stored relative to time. @param {Packed} packed @returns {Promise<(place: number, more?: number) => string>} */
 export async function readable(packed) {
-  const found = await offsets(packed);
+  const raw = await offsets(packed);
   if (packed.texts !== undefined) {
     const texts = JSON.parse(await unpackedText(packed.texts));
-    return (place) => texts[found[place]];
+    return (place) => texts[raw[place]];
   }
-  if (packed.float) return (place) => String(found[place]);
+  if (packed.float) return (place) => String(raw[place]);
   const origin = packed.origin || 0;
-  if (packed.flag) return (place) => String(Boolean(found[place] + Number(origin)));
+  if (packed.flag) return (place) => String(Boolean(raw[place] + Number(origin)));
   return typeof origin === "string" || Math.abs(origin) + (packed.top || 0) > Number.MAX_SAFE_INTEGER
-    ? (place, more = 0) => String(BigInt(origin) + BigInt(found[place]) + BigInt(more))
-    : (place, more = 0) => String(found[place] + origin + more);
+    ? (place, more = 0) => String(BigInt(origin) + BigInt(raw[place]) + BigInt(more))
+    : (place, more = 0) => String(raw[place] + origin + more);
 }

@@ -1,5 +1,5 @@
 // @ts-check
-// One event: what it did, when, how it stands to the others, and all that was recorded.
+// The details of one event: its description, time, causal relations and recorded fields.
 
 import { el, number, timeText, traced } from "./dom.js";
 import { KINDS } from "./events.js";
@@ -24,7 +24,7 @@ export function record(run, event, { cone: chosen, second }) {
       el("code", {}, `${run.show} --around ${events.name(event)}`), " has them."));
 }
 
-/** Nanoseconds as people read them; beyond ten years they are a date. @param {string} name @param {string} value */
+/** Formats nanoseconds for reading. Values beyond ten years are shown as a date. @param {string} name @param {string} value */
 function inUnits(name, value) {
   if (!name.endsWith("_ns") || !/^-?\d{4,19}$/.test(value)) return null;
   const ns = Number(value);
@@ -33,12 +33,12 @@ function inUnits(name, value) {
 
 /** @param {import("./events.js").Events} events @param {number} event */
 function marks({ marks: { lost, unsent, ambiguous, unordered } }, event) {
-  const told = [lost.has(event) && "received nowhere in this recording", unsent.has(event) && "sent nowhere in this recording",
+  const notes = [lost.has(event) && "received nowhere in this recording", unsent.has(event) && "sent nowhere in this recording",
     ambiguous.has(event) && "several processes sent a message of this id", unordered.has(event) && "what happened before it elsewhere is not known"];
-  return told.filter(Boolean).map((text) => el("p", { class: "mark-text" }, text));
+  return notes.filter(Boolean).map((text) => el("p", { class: "mark-text" }, text));
 }
 
-/** How two events stand to each other, and by which messages. @param {any} run @param {import("./order.js").Cone} chosen @param {number} second */
+/** Describes how two events are ordered, and by which messages. @param {any} run @param {import("./order.js").Cone} chosen @param {number} second */
 function between({ events }, chosen, second) {
   const how = relation(events, chosen, second);
   const [first, last] = how === "past" ? [second, chosen.event] : [chosen.event, second];

@@ -1,5 +1,5 @@
 // @ts-check
-// One run's part of the page: which finding is open, which step and events are chosen, and what shows them.
+// Controls one run's part of the page: the open finding, the selected step and events, and their views.
 
 import { drawCharts } from "./charts.js";
 import { cutOf } from "./cut.js";
@@ -14,14 +14,14 @@ import { record } from "./record.js";
 import { openRun } from "./run.js";
 import { saveEvents, savePng, saveSvg } from "./save.js";
 import { find } from "./search.js";
-import { Stretch } from "./stretch.js";
+import { Viewport } from "./viewport.js";
 import { theme } from "./theme.js";
 
 export class Report {
   /** @type {any} */
   run = null;
-  /** @type {Stretch | null} */
-  stretch = null;
+  /** @type {Viewport | null} */
+  viewport = null;
   /** @type {Minimap | null} */
   minimap = null;
   /** @type {any} */
@@ -36,17 +36,17 @@ export class Report {
   step = -1;
   query = "";
   hit = -1;
-  later = 0;
-  /** The events around which the server was asked last, and whether it answered. */
+  settleTimer = 0;
+  /** The last query to the server, and whether the server failed to respond. */
   asked = "";
   offline = false;
-  /** The cut that the moment speaks of, if any. */
+  /** The cut that the finding's picture refers to, if any. */
   given = "";
   /** The events that the log lists. */
   listed = "";
 
   /** @param {any} data @param {HTMLElement} root @param {Record<string, (moment: any, data: any) => Node>} pictures @param {() => void} changed
-   * @param {number} served how many events in a row a server hands out; 0: there is none */
+   * @param {number} served how many consecutive events the server provides; 0 without a server */
   constructor(data, root, pictures, changed, served) {
     this.served = served;
     this.data = data;
@@ -54,12 +54,12 @@ export class Report {
     this.pictures = pictures;
     this.changed = changed;
     this.articles = /** @type {HTMLElement[]} */ ([...root.querySelectorAll("article")]);
-    /** Findings that n and p go through: violations first, those of required checks in front. */
+    /** The findings that n and p cycle through: violations first, starting with those of required checks. */
     this.turns = this.articles.filter((article) => article.dataset.turn !== undefined);
     this.article = this.articles[0];
     this.details = el("aside", { class: "record", "aria-label": "Event" });
     this.log = el("section", { class: "listing" });
-    this.moment = el("section", { class: "moment" });
+    this.picture = el("section", { class: "moment" });
     this.note = el("span", { class: "muted note" });
     this.lanes = /** @type {HTMLInputElement} */ (el("input", { placeholder: "lanes: n2 n* [c*]", "aria-label": "Lanes", spellcheck: "false", onchange: () => this.#arrange(),
       title: "Which lanes, from the top. n2 *: n2 first. -admin: all but admin. [c*]: one lane for all of these." }));
@@ -67,25 +67,25 @@ export class Report {
     this.tools = el("div", { class: "tools", role: "toolbar", "aria-label": "Picture" },
       button("order", () => this.setAxis("order"), { "data-axis": "order", title: "equal steps, causes left of their effects (t)" }),
       button("time", () => this.setAxis("time"), { "data-axis": "time", title: `by ${data.time.label} (t)` }),
-      button("fit", () => this.stretch?.fit(), { title: "the story (f)" }), button("whole run", () => this.stretch?.whole(), { title: "all of it (w)" }),
+      button("fit", () => this.viewport?.fit(), { title: "the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "all of it (w)" }),
       button("cut", () => this.toggleCut(), { title: "a global state: how far each process has come (x)" }),
-      this.lanes, button("PNG", () => this.stretch && savePng(name(), this.stretch), { title: "save the lanes" }),
-      button("SVG", () => this.stretch && saveSvg(name(), this.stretch), { title: "save the lanes" }),
-      button("save events", () => this.stretch && saveEvents(name(), this.run.events, this.stretch.visible), { title: "those in view, as a trace for tracekit" }), this.note);
+      this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "save the lanes" }),
+      button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "save the lanes" }),
+      button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "those in view, as a trace for tracekit" }), this.note);
     this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.tools);
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     root.append(this.strip);
   }
 
-  /** Unpacks the events, the first time only; what was recorded of them comes a moment after the picture. */
+  /** Unpacks the events on the first call. Their recorded fields follow shortly after the diagram. */
   async load() {
     this.loading = this.loading || (async () => {
       this.run = await openRun(this.data);
-      this.stretch = new Stretch(this.run, { moved: () => this.#moved(), pointed: (event) => this.point(event), chosen: (event, second) => this.choose(event, second) });
-      this.minimap = new Minimap(this.run, this.stretch, (id) => { location.hash = `#${id}`; });
+      this.viewport = new Viewport(this.run, { moved: () => this.#moved(), pointed: (event) => this.point(event), chosen: (event, second) => this.choose(event, second) });
+      this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
       await pause();
-      this.stage.prepend(this.stretch.root);
+      this.stage.prepend(this.viewport.root);
       this.strip.replaceChildren(this.minimap.caption, this.minimap.root, el("p", { class: "keys muted" }, ["n p", "← →", "/", "f", "?"].map((key, k) =>
         el("span", {}, el("kbd", {}, key), ` ${["finding", "step", "find", "fit", "keys"][k]}`))));
     })();
@@ -107,113 +107,113 @@ export class Report {
     if (this.served && this.run.events.part && named(view).length) await this.#fetch(named(view), () => true);
     this.#show(view);
     await this.run.events.read();
-    this.stretch?.paint();
+    this.viewport?.paint();
     this.point(-1);
     this.#list();
     await this.#charts();
   }
 
   /**
-   * Replaces the page's events by those around some that are named. Returns whether it did.
-   * @param {string[]} names @param {() => boolean} wanted whether they still are when they have come
+   * Replaces the page's events with those around the named ones. Returns whether it did.
+   * @param {string[]} names @param {() => boolean} wanted whether they are still needed when they arrive
    */
   async #fetch(names, wanted) {
     const query = new URLSearchParams(names.map((name) => ["around", name])).toString();
     if (query === this.asked) return false;
-    const data = await fetch(`events?${query}`).then((answer) => answer.json()).catch(() => null);
+    const data = await fetch(`events?${query}`).then((response) => response.json()).catch(() => null);
     this.offline = !data;
     const run = data && await openRun(data);
     await run?.events.read();
-    if (!run || !wanted() || !this.stretch) return false;
+    if (!run || !wanted() || !this.viewport) return false;
     this.asked = query;
     Object.assign(this.run, run, { reach: null });
-    this.stretch.axes.clear();
-    this.stretch.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
+    this.viewport.axes.clear();
+    this.viewport.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
     return true;
   }
 
-  /** The view has come to rest: the address follows it, and so do the events, if a server has those that it lacks. */
-  async #rested() {
+  /** Called when the view stops moving. Updates the URL, and fetches missing events if there is a server. */
+  async #settled() {
     this.changed();
     this.#list();
-    const { run: { events }, stretch } = /** @type {any} */ (this);
-    const [first, last] = stretch.seen();
+    const { run: { events }, viewport } = /** @type {any} */ (this);
+    const [first, last] = viewport.seen();
     const complete = events.complete(Math.max(0, first - 1), Math.min(events.count - 1, last + 1));
     if (!this.served || complete || events.place(last) - events.place(first) > this.served) return;
-    const [view, move] = [this.view(), this.later];
-    if (await this.#fetch(named(view), () => move === this.later)) this.#show(view);
+    const [view, move] = [this.view(), this.settleTimer];
+    if (await this.#fetch(named(view), () => move === this.settleTimer)) this.#show(view);
     else this.#annotate();
   }
 
-  /** Where no story stands beside the lanes, their events do. Lines that stay the same keep the focus. */
+  /** Lists the events in view, unless a story is shown. Unchanged lines keep the focus. */
   #list() {
-    const { run: { events }, stretch } = /** @type {any} */ (this);
-    const listed = stretch.story.length && !stretch.found ? [] : firstInView(stretch);
+    const { run: { events }, viewport } = /** @type {any} */ (this);
+    const listed = viewport.story.length && !viewport.found ? [] : firstInView(viewport);
     const lines = listed.map((event) => events.name(event) + events.words(event)).join();
-    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(stretch.found), (name) => this.#pick(name)) : []));
+    if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(viewport.found), (name) => this.#pick(name)) : []));
     this.listed = lines;
   }
 
-  /** Selects an event by its name, and comes near enough to see it. @param {string} name */
+  /** Selects an event by name, and zooms in far enough to see it. @param {string} name */
   #pick(name) {
     const event = this.run.events.find(name);
-    if (event >= 0) this.stretch?.reveal(event, true);
+    if (event >= 0) this.viewport?.reveal(event, true);
     this.choose(event, false);
   }
 
   #arrange() {
-    if (!this.stretch) return;
-    this.stretch.wish = this.lanes.value;
-    this.#share();
-    this.stretch.paint();
+    if (!this.viewport) return;
+    this.viewport.laneSpec = this.lanes.value;
+    this.#resize();
+    this.viewport.paint();
     this.#moved();
   }
 
-  /** Puts picture, moment and record where the open article has them. */
+  /** Moves the diagram, the finding's picture and the event details into the open article. */
   #place() {
     const side = this.article.querySelector(".side");
-    this.article.querySelector(".body")?.prepend(this.stage, this.moment);
+    this.article.querySelector(".body")?.prepend(this.stage, this.picture);
     side?.append(this.details, this.log);
     this.article.scrollTop = 0;
   }
 
-  /** Draws the charts, where they are what is open. */
+  /** Draws the charts if their article is open. */
   async #charts() {
     const place = /** @type {HTMLElement | null} */ (this.article.querySelector(".charts"));
     const run = this.articles.find((article) => article.dataset.check === "run");
     if (place) await drawCharts(this.data.charts, place, this.run.theme, (event) => { location.hash = `#${run?.id}?e=${encodeURIComponent(event)}`; });
   }
 
-  /** Gives the lanes the height that the moment below them leaves. */
-  #share() {
-    const { stretch, article, moment } = /** @type {any} */ (this);
+  /** Gives the lanes the height that the picture below them leaves free. */
+  #resize() {
+    const { viewport, article, picture } = /** @type {any} */ (this);
     const head = article.querySelector(".head").offsetHeight;
-    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - head - moment.offsetHeight - (article.querySelector(".forks")?.offsetHeight ?? 0) - 110 : 0.5 * innerHeight;
+    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - head - picture.offsetHeight - (article.querySelector(".forks")?.offsetHeight ?? 0) - 110 : 0.5 * innerHeight;
     const least = Math.min(400, 150 + 32 * this.run.shown.length);
-    stretch.root.style.height = `${Math.min(Math.max(least, room), stretch.wanting)}px`;
+    viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
 
   /** @param {URLSearchParams} view */
   #show(view) {
-    const { run, stretch } = /** @type {any} */ (this);
+    const { run, viewport } = /** @type {any} */ (this);
     this.finding = run.findings[this.article.id] || { steps: [], moment: null, verdict: "" };
-    stretch.tell(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
-    stretch.wanted = view.get("axis") === "time" ? "time" : "order";
-    stretch.wish = this.lanes.value = view.get("lanes") || "";
-    stretch.setCut(null);
+    viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
+    viewport.axisName = view.get("axis") === "time" ? "time" : "order";
+    viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
+    viewport.setCut(null);
     this.#draw(this.finding.steps.length - 1);
-    this.#share();
+    this.#resize();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const chosen = run.events.find(view.get("e") || "");
-    if (from >= 0 && to >= 0) stretch.show(stretch.axis.x[from], stretch.axis.x[to]);
-    else if (chosen >= 0) stretch.around(chosen);
-    else stretch.fit();
+    if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
+    else if (chosen >= 0) viewport.around(chosen);
+    else viewport.fit();
     this.cone = chosen >= 0 ? cone(run.events, chosen) : null;
     this.second = run.events.find(view.get("and") || "");
-    stretch.select(this.cone, this.second);
+    viewport.select(this.cone, this.second);
     this.#listen();
     this.goTo((parseInt(view.get("step") || "", 10) || 0) - 1, false);
-    stretch.paint();
+    viewport.paint();
     this.minimap?.paint();
     document.documentElement.dataset.ready = this.article.id;
   }
@@ -227,75 +227,75 @@ export class Report {
     });
   }
 
-  /** The family's own picture. @param {number} step */
+  /** Draws the family's own picture. @param {number} step */
   #draw(step) {
     const { run, finding } = this;
     const draw = finding.moment && this.pictures[finding.moment.picture];
-    const story = finding.steps.map((/** @type {any} */ told) => told.event);
+    const story = finding.steps.map((/** @type {any} */ each) => each.event);
     const data = { step, story, width: this.stage.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
       choose: (/** @type {string} */ name) => this.#pick(name),
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
-        this.stretch?.setCut(cutOf(run.events, cut), new Set(ignored.map((name) => run.events.find(name))));
-        this.given = this.stretch?.cut?.join() ?? "";
-        return this.stretch?.crossing;
+        this.viewport?.setCut(cutOf(run.events, cut), new Set(ignored.map((name) => run.events.find(name))));
+        this.given = this.viewport?.cut?.join() ?? "";
+        return this.viewport?.crossing;
       } };
     this.given = "";
-    this.moment.dataset.verdict = finding.verdict;
-    this.moment.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
+    this.picture.dataset.verdict = finding.verdict;
+    this.picture.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
   }
 
-  /** Goes to a step of the story; -1: to none, then the picture shows the last. @param {number} step @param {boolean} tell the address, and bring it into view */
-  goTo(step, tell = true) {
+  /** Selects a step of the story. With -1 none is selected, and the picture shows the last. @param {number} step @param {boolean} announce update the URL and scroll the step into view */
+  goTo(step, announce = true) {
     if (!this.finding) return;
     const { steps } = this.finding;
     this.step = Math.max(-1, Math.min(steps.length - 1, step));
-    const { stretch } = /** @type {any} */ (this);
-    stretch.current = this.step;
+    const { viewport } = /** @type {any} */ (this);
+    viewport.current = this.step;
     this.items?.forEach((item, k) => item.classList.toggle("current", k === this.step));
     this.#draw(this.step < 0 ? steps.length - 1 : this.step);
-    if (this.step >= 0 && tell) {
-      stretch.reveal(steps[this.step].event);
+    if (this.step >= 0 && announce) {
+      viewport.reveal(steps[this.step].event);
       this.items?.[this.step].scrollIntoView({ block: "nearest" });
     }
     this.point(-1);
-    if (tell) this.changed();
+    if (announce) this.changed();
   }
 
-  /** Shows an event's record; of none, that of the chosen one or of the step. @param {number} event */
+  /** Shows an event's details. With -1, it shows the selected event or the current step. @param {number} event */
   point(event) {
-    const { stretch, run, finding } = /** @type {any} */ (this);
+    const { viewport, run, finding } = /** @type {any} */ (this);
     if (!run || !finding) return;
     const { steps } = finding;
     const step = steps[this.step < 0 ? steps.length - 1 : this.step];
     const shown = event >= 0 ? event : this.cone ? this.cone.event : step ? step.event : -1;
-    if (stretch.pointedAt !== event || event < 0) {
-      stretch.pointedAt = event;
-      stretch.draw();
+    if (viewport.pointedAt !== event || event < 0) {
+      viewport.pointedAt = event;
+      viewport.draw();
       this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded; click it to see its past and future."));
     }
   }
 
-  /** Selects an event, or a second one beside it. @param {number} event @param {boolean} second */
+  /** Selects an event, or a second one to compare with it. @param {number} event @param {boolean} second */
   choose(event, second) {
-    const { run, stretch } = /** @type {any} */ (this);
+    const { run, viewport } = /** @type {any} */ (this);
     if (second && this.cone && event >= 0) this.second = event;
     else {
       this.second = -1;
       this.cone = event < 0 || this.cone?.event === event ? null : cone(run.events, event);
     }
-    stretch.select(this.cone, this.second);
-    if (event >= 0) stretch.reveal(event);
+    viewport.select(this.cone, this.second);
+    if (event >= 0) viewport.reveal(event);
     this.point(-1);
     this.changed();
   }
 
-  /** Selects the next event: along its process, or the nearest of the process above or below. @param {number} along @param {number} across */
+  /** Selects the next event of the same process, or the nearest one in the lane above or below. @param {number} along @param {number} across */
   walk(along, across) {
-    const { run, stretch, finding } = this;
-    if (!run || !stretch?.scene) return;
+    const { run, viewport, finding } = this;
+    if (!run || !viewport?.scene) return;
     const { events } = run;
-    const from = this.cone?.event ?? finding.steps.at(-1)?.event ?? stretch.seen()[0];
-    const lanes = stretch.scene.lanes.map((/** @type {any} */ lane) => lane.process);
+    const from = this.cone?.event ?? finding.steps.at(-1)?.event ?? viewport.seen()[0];
+    const lanes = viewport.scene.lanes.map((/** @type {any} */ lane) => lane.process);
     const own = events.lanes[lanes[lanes.indexOf(events.process[from]) + across]];
     if (!own?.length) return;
     const next = across ? own[Math.min(search(own, from), own.length - 1)] : own[events.index[from] + along];
@@ -304,41 +304,41 @@ export class Report {
     this.details.setAttribute("aria-live", "polite");
   }
 
-  /** A cut through the middle of what is seen, or right behind the chosen event. */
+  /** Toggles a cut through the middle of the view, or just after the selected event. */
   toggleCut() {
-    const { stretch } = this;
-    if (!stretch) return;
-    const [from, to] = stretch.window;
-    const at = this.cone ? stretch.axis.x[this.cone.event] + 0.5 : (from + to) / 2;
-    stretch.setCut(stretch.cut ? null : at);
+    const { viewport } = this;
+    if (!viewport) return;
+    const [from, to] = viewport.window;
+    const at = this.cone ? viewport.axis.x[this.cone.event] + 0.5 : (from + to) / 2;
+    viewport.setCut(viewport.cut ? null : at);
   }
 
   /** @param {string} axis */
   setAxis(axis) {
-    this.stretch?.setAxis(axis);
+    this.viewport?.setAxis(axis);
     this.changed();
   }
 
   #moved() {
-    const { stretch, minimap } = /** @type {any} */ (this);
+    const { viewport, minimap } = /** @type {any} */ (this);
     minimap?.move();
-    for (const tool of this.tools.querySelectorAll("[data-axis]")) tool.setAttribute("aria-pressed", String(tool.getAttribute("data-axis") === stretch.wanted));
+    for (const tool of this.tools.querySelectorAll("[data-axis]")) tool.setAttribute("aria-pressed", String(tool.getAttribute("data-axis") === viewport.axisName));
     requestAnimationFrame(() => this.#annotate());
-    clearTimeout(this.later);
-    this.later = setTimeout(() => this.#rested(), 200);
+    clearTimeout(this.settleTimer);
+    this.settleTimer = setTimeout(() => this.#settled(), 200);
   }
 
   #annotate() {
-    const { stretch, run } = /** @type {any} */ (this);
-    const hidden = stretch.scene?.hidden;
-    this.moment.style.visibility = this.given && this.given !== stretch.cut?.join() ? "hidden" : "";
+    const { viewport, run } = /** @type {any} */ (this);
+    const hidden = viewport.scene?.hidden;
+    this.picture.style.visibility = this.given && this.given !== viewport.cut?.join() ? "hidden" : "";
     const toggle = () => {
-      stretch.all = !stretch.all;
+      viewport.all = !viewport.all;
       this.#arrange();
     };
     const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load single events";
-    this.note.replaceChildren(...note(run, stretch, this.served ? served : ""),
-      ...(hidden || stretch.all ? [" · ", button(stretch.all ? "fewer processes" : plural(hidden, "more process"), toggle, { class: "link" })] : []));
+    this.note.replaceChildren(...note(run, viewport, this.served ? served : ""),
+      ...(hidden || viewport.all ? [" · ", button(viewport.all ? "fewer processes" : plural(hidden, "more process"), toggle, { class: "link" })] : []));
   }
 
   /** @param {number} by */
@@ -349,47 +349,47 @@ export class Report {
     location.hash = `#${this.turns[at < 0 ? (by > 0 ? 0 : count - 1) : (at + by + count) % count].id}`;
   }
 
-  /** Marks the events that fit and goes to the next of them. @param {string} query */
+  /** Highlights the matching events and goes to the next one. @param {string} query */
   search(query) {
-    const { run, stretch } = /** @type {any} */ (this);
+    const { run, viewport } = /** @type {any} */ (this);
     if (!run) return "";
     const { found, problem } = find(run.events, query);
-    stretch.found = query.trim() ? new Set(found) : null;
-    stretch.draw();
+    viewport.found = query.trim() ? new Set(found) : null;
+    viewport.draw();
     this.#list();
-    const since = this.query === query ? this.hit + 1 : stretch.seen()[0];
+    const since = this.query === query ? this.hit + 1 : viewport.seen()[0];
     this.query = query;
     if (problem || !query.trim()) return problem;
     this.hit = found.find((event) => event >= since) ?? found[0] ?? -1;
     if (found.length) {
-      stretch.reveal(this.hit, true);
+      viewport.reveal(this.hit, true);
       this.point(this.hit);
     }
     const among = run.events.part ? ` among the ${number(run.events.count)} in this page` : "";
     return (found.length ? `${number(found.indexOf(this.hit) + 1)} of ${plural(found.length, "event")}` : "no event") + among;
   }
 
-  /** What the address holds beside the article. */
+  /** The view state that the URL holds besides the article. */
   view() {
-    const { run, stretch } = /** @type {any} */ (this);
+    const { run, viewport } = /** @type {any} */ (this);
     const view = new URLSearchParams();
-    if (!run || !stretch) return view;
+    if (!run || !viewport) return view;
     if (this.step >= 0) view.set("step", String(this.step + 1));
     if (this.cone) view.set("e", run.events.name(this.cone.event));
     if (this.second >= 0) view.set("and", run.events.name(this.second));
-    if (stretch.wanted === "time") view.set("axis", "time");
-    if (stretch.wish) view.set("lanes", stretch.wish);
-    if (run.events.count) view.set("w", stretch.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
+    if (viewport.axisName === "time") view.set("axis", "time");
+    if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
+    if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));
     return view;
   }
 
   repaint() {
-    if (!this.finding || !this.stretch) return;
+    if (!this.finding || !this.viewport) return;
     this.run.theme = theme();
-    this.stretch.broken = this.finding?.verdict === "unknown" ? this.run.theme.unknown : this.run.theme.violated;
+    this.viewport.broken = this.finding?.verdict === "unknown" ? this.run.theme.unknown : this.run.theme.violated;
     this.goTo(this.step, false);
-    this.#share();
-    this.stretch.paint();
+    this.#resize();
+    this.viewport.paint();
     this.minimap?.paint();
     this.#charts();
   }

@@ -1,5 +1,5 @@
 // @ts-check
-// What a page knows of one run: its events, what lasted for a while, and which events findings name.
+// What the page knows about one run: its events, its bands, and the events of its findings.
 
 import { Events, FAULT } from "./events.js";
 import { integers, pause } from "./packing.js";
@@ -11,7 +11,7 @@ export async function openRun(data) {
   await pause();
   const marks = Object.entries(data.findings).filter(([, finding]) => ["violated", "unknown", "differs"].includes(finding.verdict))
     .map(([id, { steps, verdict, required }]) => ({ id, event: steps.at(-1).event, colour: required ? verdict : "muted" }));
-  // Faults are bands across all lanes, so who makes them needs none.
+  // Faults are drawn as bands across all lanes, so the process that injects them needs no lane.
   const shown = [...events.processes.keys()].filter((p) => !events.lanes[p].length || events.kind[events.lanes[p][0]] !== FAULT);
   if (shown.every((p) => /^\d+$/.test(events.processes[p]))) shown.sort((p, q) => Number(events.processes[p]) - Number(events.processes[q]));
   const clients = new Set([...events.partner.keys()].map((event) => events.process[event]));
@@ -25,7 +25,7 @@ async function holdingsOf(packed) {
   return { locks: packed.locks, lock, holder, start, end, open };
 }
 
-/** Phases by process: where each began, which it was, whether the process led it. @param {any} packed @param {Events} events */
+/** The phases of each process: where each started, its number, and whether the process led it. @param {any} packed @param {Events} events */
 async function phasesOf(packed, events) {
   const [at, phase, leads] = await Promise.all([packed.at, packed.phase, packed.leads].map(integers));
   /** @type {{at: number[], phase: number[], leads: number[]}[]} */

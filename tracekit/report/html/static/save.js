@@ -1,5 +1,5 @@
 // @ts-check
-// What is seen, as files: the picture, and the events as a trace that tracekit reads again.
+// Saves the view as an image, or its events as a trace that tracekit can read.
 
 import { el } from "./dom.js";
 import { KINDS } from "./events.js";
@@ -12,19 +12,19 @@ function download(name, content) {
   setTimeout(() => URL.revokeObjectURL(address), 60_000);
 }
 
-/** @param {string} name @param {import("./stretch.js").Stretch} stretch */
+/** @param {string} name @param {import("./viewport.js").Viewport} viewport */
 export function savePng(name, { canvas }) {
   canvas.toBlob((picture) => picture && download(`${name}.png`, picture));
 }
 
-/** @param {string} name @param {import("./stretch.js").Stretch} stretch */
-export function saveSvg(name, stretch) {
+/** @param {string} name @param {import("./viewport.js").Viewport} viewport */
+export function saveSvg(name, viewport) {
   const pen = new SvgPen();
-  stretch.paint(pen);
-  download(`${name}.svg`, new Blob([pen.text(stretch.canvas.clientWidth, stretch.canvas.clientHeight)], { type: "image/svg+xml" }));
+  viewport.paint(pen);
+  download(`${name}.svg`, new Blob([pen.text(viewport.canvas.clientWidth, viewport.canvas.clientHeight)], { type: "image/svg+xml" }));
 }
 
-/** One line an event, with all that was recorded. @param {string} name @param {import("./events.js").Events} events @param {number[]} chosen */
+/** Saves one line per event, with all its recorded fields. @param {string} name @param {import("./events.js").Events} events @param {number[]} chosen */
 export function saveEvents(name, events, chosen) {
   const lines = chosen.map((event) => {
     const label = events.name(event);

@@ -1,5 +1,5 @@
 // @ts-check
-// Finds events: `n1 vote`, `term=2`, `n1:27`, `before(n1:27)`, `after(...)`, `concurrent(...)`, `motif(gather)`. All parts must fit.
+// Searches events: `n1 vote`, `term=2`, `n1:27`, `before(n1:27)`, `after(...)`, `concurrent(...)`, `motif(gather)`. Every term must match.
 
 import { KINDS } from "./events.js";
 import { MOTIFS } from "./motifs.js";
@@ -10,7 +10,7 @@ import { cone, relation } from "./order.js";
 const RELATIONS = { before: "past", after: "future", concurrent: "concurrent" };
 
 /**
- * Numbers of the events that fit, ascending.
+ * The numbers of the matching events, in ascending order.
  * @param {Events} events @param {string} query
  * @returns {{found: number[], problem: string}}
  */
@@ -28,19 +28,19 @@ export function find(events, query) {
   return { found, problem: "" };
 }
 
-/** @param {Events} events @param {string} part @returns {Test | string} what it asks of an event, or why that cannot be asked */
+/** @param {Events} events @param {string} part @returns {Test | string} the term's test, or an error message */
 function testOf(events, part) {
   const motif = /^motif\((.*)\)$/.exec(part);
   if (motif) {
     const members = MOTIFS.get(motif[1].trim())?.(events);
     return members ? (event) => members.has(event) : `motifs are ${[...MOTIFS.keys()].join(", ")}`;
   }
-  const asked = /^(before|after|concurrent)\((.*)\)$/.exec(part);
-  if (asked) {
-    const centre = events.find(asked[2].trim());
+  const causal = /^(before|after|concurrent)\((.*)\)$/.exec(part);
+  if (causal) {
+    const centre = events.find(causal[2].trim());
     const around = centre < 0 ? null : cone(events, centre);
-    const wanted = RELATIONS[/** @type {"before"} */ (asked[1])];
-    return around ? (event) => relation(events, around, event) === wanted : `${events.part ? "this page has" : "there is"} no event ${asked[2]}`;
+    const wanted = RELATIONS[/** @type {"before"} */ (causal[1])];
+    return around ? (event) => relation(events, around, event) === wanted : `${events.part ? "this page has" : "there is"} no event ${causal[2]}`;
   }
   const named = events.find(part);
   if (named >= 0) return (event) => event === named;
@@ -56,12 +56,12 @@ function testOf(events, part) {
   if (kind >= 0) return (event) => events.kind[event] === kind;
   const text = part.toLowerCase().replace(/_/g, " ");
   const fields = ["name", "f", "key", "text"].map((name) => events.fields.get(name)).filter((field) => field !== undefined);
-  /** @type {Map<string, boolean>} few texts, many events */
+  /** @type {Map<string, boolean>} a cache, since many events share few strings */
   const known = new Map();
   const has = (/** @type {string | null | undefined} */ value) => {
     if (value === null || value === undefined) return false;
     if (!known.has(value)) known.set(value, value.toLowerCase().replace(/_/g, " ").includes(text));
     return Boolean(known.get(value));
   };
-  return (event) => has(events.told.get(event)) || fields.some((field) => has(field.at(event)));
+  return (event) => has(events.descriptions.get(event)) || fields.some((field) => has(field.at(event)));
 }

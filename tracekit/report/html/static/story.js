@@ -1,24 +1,24 @@
 // @ts-check
-// The steps of a story in the lanes: their numbers, their words, and the messages that carry them.
+// Draws the steps of a story in the lanes: their numbers, their labels, and the messages between them.
 
 import { visible } from "./dom.js";
 
 /** @typedef {import("./drawing.js").Scene} Scene */
 
-/** Send and receive of the messages that tie steps together, and of those that a step receives. @param {Pick<Scene, "story" | "events">} s @returns {number[][]} */
+/** The send and receive of each message that links two steps or that a step receives. @param {Pick<Scene, "story" | "events">} s @returns {number[][]} */
 export function storyMessages({ story, events: { arrival, sent } }) {
   const all = story.flatMap(({ event, message }) => [...(message ? [message] : []), ...(arrival[event] >= 0 ? [[sent[arrival[event]], event]] : [])]);
   return [...new Map(all.map((ends) => [ends.join(), ends])).values()];
 }
 
-/** Whether bold arrows reach a step only from above, where they would strike its words through. @param {Scene} s @param {number} x @param {number} y */
+/** Whether bold arrows reach a step only from above, where they would cross its label. @param {Scene} s @param {number} x @param {number} y */
 function reachedFromAbove(s, x, y) {
   const arrows = storyMessages(s).map((ends) => ends.map((event) => [s.x(event), s.lane.get(s.events.process[event])?.wire ?? y]));
   const others = arrows.flatMap(([a, b]) => [[a, b], [b, a]]).filter(([near]) => near[1] === y && Math.abs(near[0] - x) < 80);
   return others.length > 0 && others.every(([, far]) => far[1] < y);
 }
 
-/** The places of the steps' numbers: side by side where they would cover each other. @param {Scene} s @returns {[number, number][]} */
+/** The positions of the step numbers, shifted sideways where they would overlap. @param {Scene} s @returns {[number, number][]} */
 export function stepPlaces(s) {
   /** @type {[number, number][]} */
   const placed = [];
@@ -31,7 +31,7 @@ export function stepPlaces(s) {
   return placed;
 }
 
-/** The numbers 1 to n beside the events of the story. @param {Scene} s @param {number} current */
+/** Draws the numbers 1 to n at the events of the story. @param {Scene} s @param {number} current */
 export function drawSteps(s, current) {
   const { pen, colours } = s;
   stepPlaces(s).forEach(([x, y], k) => {
@@ -52,7 +52,7 @@ export function drawSteps(s, current) {
   });
 }
 
-/** What happened at each step: takes its places before anything else does, and is written over the messages. @param {Scene} s @returns {() => void} */
+/** Reserves room for the steps' labels before anything else, and returns a function that draws them over the messages. @param {Scene} s @returns {() => void} */
 export function placeSteps(s) {
   const { pen, colours, labels } = s;
   const places = stepPlaces(s);
@@ -60,7 +60,7 @@ export function placeSteps(s) {
   const writing = [];
   for (const [x, y] of places) labels.take({ x: x - 11, y: y - 11, width: 22, height: 22 });
   [...places.entries()].reverse().forEach(([k, [x, y]]) => { // the last step chooses first
-    if (x < s.left || x > s.right || y < 0 || s.events.partner.has(s.story[k].event)) return; // an operation has its own words
+    if (x < s.left || x > s.right || y < 0 || s.events.partner.has(s.story[k].event)) return; // an operation has its own label
     const wrong = s.story[k].rival || k === s.story.length - 1;
     const font = `${wrong ? 700 : 600} 12px ${colours.sans}`;
     pen.font = font;

@@ -1,5 +1,5 @@
 // @ts-check
-// A pen that writes SVG. It has those methods of a canvas that the lanes are drawn with.
+// A pen that writes SVG. It implements the canvas methods that the lanes are drawn with.
 
 import { svg, widthOf } from "./dom.js";
 

@@ -1,13 +1,13 @@
 // @ts-check
-// The style sheet's colours for what is drawn on a canvas, as they are in the present theme.
+// The current theme's colours from the style sheet, for drawing on a canvas.
 
 const NAMES = ["ink", "muted", "line", "line-strong", "panel", "sunken", "violated", "unknown", "holds", "focus", "select", "past", "future", "fault",
   "pink", "sky", "amber", "green", "olive", "indigo"];
 const GOLDEN = (Math.sqrt(5) - 1) / 2;
 
 /**
- * The colour of a term, in both themes. Steps of the golden ratio never come back to a hue, and keep neighbours far apart.
- * Hues come close after 5, 8 and 13 steps, so lightness has a period of 3. Red is left to violations.
+ * The colour of a term, in both themes. Golden-ratio steps never repeat a hue, and keep neighbours far apart.
+ * Hues nearly repeat after 5, 8 and 13 steps, so lightness has a period of 3. Red is reserved for violations.
  * @param {number} number
  */
 function phase(number) {
@@ -22,15 +22,15 @@ export function theme() {
   const probe = document.createElement("i");
   document.body.append(probe);
   /** @type {Record<string, any>} */
-  const found = {};
+  const values = {};
   for (const name of NAMES) {
     probe.style.color = `var(--${name})`;
-    found[name.replace(/-(\w)/, (_, letter) => letter.toUpperCase())] = getComputedStyle(probe).color;
+    values[name.replace(/-(\w)/, (_, letter) => letter.toUpperCase())] = getComputedStyle(probe).color;
   }
   const style = getComputedStyle(document.body);
   probe.className = "id";
-  found.mono = getComputedStyle(probe).fontFamily;
-  found.sans = style.fontFamily;
+  values.mono = getComputedStyle(probe).fontFamily;
+  values.sans = style.fontFamily;
   probe.remove();
-  return /** @type {Theme} */ ({ ...found, phase });
+  return /** @type {Theme} */ ({ ...values, phase });
 }

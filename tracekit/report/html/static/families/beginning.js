@@ -1,5 +1,5 @@
 // @ts-check
-// Two runs compared: the last state that both went through is a cut through the lanes.
+// Compares two runs. The last global state that they share is drawn as a cut through the lanes.
 
 import { el } from "../dom.js";
 

@@ -1,12 +1,12 @@
 // @ts-check
-// Causal consistency and session guarantees: operations by client, and why each must come before another. A cycle is red.
+// Causal consistency and session guarantees: each client's operations, and why one must precede another. A cycle is red.
 
 import { el, shortened, svg, widthOf } from "../dom.js";
 
-/** @typedef {{from: string, to: string, reason: string}} Tie @typedef {{x: number, y: number, half: number, tall?: number}} Box */
+/** @typedef {{from: string, to: string, reason: string, code: string, facts: Record<string, any>}} Tie @typedef {{x: number, y: number, half: number, tall?: number}} Box */
 
 const [ROW, HALF, TOP] = [100, 13, 48];
-const WORDS = new Map([["same process", "then"], ["same session", "then"], ["read-from", "is read by"]]);
+const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
 /** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {{width: number, theme: any, choose: (event: string) => void}} data */
 export function draw({ operations, ties }, { width, theme, choose }) {
@@ -30,17 +30,17 @@ export function draw({ operations, ties }, { width, theme, choose }) {
       ties.map((tie) => {
         const [from, to] = [boxes[tie.from], boxes[tie.to]];
         const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
-        const straight = from.y === to.y ? Math.abs(to.x - from.x - column) < 1 && (!shared || WORDS.get(tie.reason) === "then") : !shared && Math.abs(to.y - from.y) === ROW;
-        return arrow(from, to, straight ? 0 : from.y === to.y ? 64 : 30, reasonOf(tie), cyclic.includes(tie));
+        const straight = from.y === to.y ? Math.abs(to.x - from.x - column) < 1 && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
+        return arrow(from, to, straight ? 0 : from.y === to.y ? 64 : 30, labelOf(tie), cyclic.includes(tie));
       }),
       operations.map(({ event }, k) => svg("g", { class: `operation${k === operations.length - 1 ? " wrong" : ""}`, onclick: () => choose(event) },
         svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
         svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k])))));
 }
 
-/** In words that fit along an arrow. @param {Tie} tie */
-function reasonOf({ reason }) {
-  return WORDS.get(reason) ?? shortened(reason.replace(/^(.*) saw it replace that$/, "as $1 saw it"), 36);
+/** A label that is short enough for an arrow. @param {Tie} tie */
+function labelOf({ reason, code, facts }) {
+  return LABELS.get(code) ?? shortened(code === "overwrites" && "reader" in facts ? `as ${facts.reader} saw it` : reason, 36);
 }
 
 /** @param {Tie[]} ties @param {string} from @param {string} to */
@@ -50,7 +50,7 @@ function reaches(ties, from, to) {
   return reached.has(to);
 }
 
-/** Where the line from a box to a point leaves it. @param {Box} box @param {number} x @param {number} y */
+/** Where the line from a box's centre to a point leaves the box. @param {Box} box @param {number} x @param {number} y */
 function rim(box, x, y) {
   const share = Math.min((box.half + 2) / Math.abs(x - box.x), ((box.tall ?? HALF) + 2) / Math.abs(y - box.y));
   return [box.x + share * (x - box.x), box.y + share * (y - box.y)];
@@ -62,7 +62,7 @@ export function arrow(from, to, bend, text, cyclic) {
   if (!length) return null;
   const [x, y] = [(from.x + to.x) / 2 + (bend * (to.y - from.y)) / length, (from.y + to.y) / 2 - (bend * (to.x - from.x)) / length];
   const [[x1, y1], [x2, y2]] = [rim(from, x, y), rim(to, x, y)];
-  const t = from.y === to.y ? 0.5 : bend ? 0.5 : 0.75; // arrows between rows cross in their middles
+  const t = from.y === to.y ? 0.5 : bend ? 0.5 : 0.75; // arrows between rows cross at their midpoints
   const side = Math.sign(bend * (to.y - from.y));
   const along = (/** @type {number} */ a, /** @type {number} */ b, /** @type {number} */ c) => (1 - t) ** 2 * a + 2 * t * (1 - t) * b + t ** 2 * c;
   return svg("g", { class: cyclic ? "tie cyclic" : "tie" }, svg("path", { d: `M${x1} ${y1}Q${x} ${y} ${x2} ${y2}` }),

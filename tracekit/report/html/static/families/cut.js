@@ -1,12 +1,12 @@
 // @ts-check
-// A snapshot: the recorded states are a cut through the lanes. Messages that cross it the wrong way show that no run was there.
+// A snapshot, drawn as a cut through the lanes. A message that crosses it backwards proves it inconsistent.
 
 import { el, plural, traced } from "../dom.js";
 
 /** @param {{cut: Record<string, number>, snapshot: string | number, markers: string[]}} moment @param {{setCut: (cut: Record<string, number>, ignored: string[]) => any, events: any}} data */
 export function draw({ cut, snapshot, markers }, { setCut, events }) {
-  const { flying, impossible, lost } = setCut(cut, markers);
-  const between = flying.length + lost;
+  const { inFlight, impossible, lost } = setCut(cut, markers);
+  const between = inFlight.length + lost;
   return el("p", {}, el("b", {}, "Snapshot ", traced(snapshot)), ` is the blue line through the lanes: ${plural(Object.keys(cut).length, "recorded state")}. `,
     impossible.length > 0 ? el("b", { class: "violated" }, `It has ${plural(impossible.length, "message")} received, but not sent: no run was ever in this state.`)
       : `${events.part ? "At least " : ""}${plural(between, "message")} ${between === 1 ? "was" : "were"} in flight${lost ? " or lost" : ""}.`);

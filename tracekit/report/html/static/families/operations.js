@@ -1,5 +1,5 @@
 // @ts-check
-// Linearizability: the operations on one object, one order that fits all but the wrong one, and what the object then was.
+// Linearizability: the operations on one object, an order that explains all but the wrong one, and the object's resulting states.
 
 import { el, plural, shortened, svg, traced, widthOf } from "../dom.js";
 
@@ -18,7 +18,7 @@ export function draw(moment, { width, theme, events, story, choose }) {
   const left = 20 + Math.min(150, Math.max(...["value", ...clients].map((name) => widthOf(shortened(name, 18), `600 12px ${theme.mono}`))));
   const { x, gaps } = scale(operations, left, Math.max(width - 6, left + 200));
   const height = (states.length ? TOP : 6) + ROW * clients.length;
-  /** Where texts above and below the bars of each row end. @type {Map<number, number>} */
+  /** Where the last label above or below each row's bars ends. @type {Map<number, number>} */
   const taken = new Map();
   const middle = (/** @type {Operation} */ operation) => height - ROW * (clients.length - clients.indexOf(operation.client)) + ROW / 2 + 6;
   const picture = svg("svg", { width, height: height + 18, class: "operations" },
@@ -39,9 +39,9 @@ export function draw(moment, { width, theme, events, story, choose }) {
     operations.map((operation) => bar(operation, x, middle(operation), width - 6, font, moment, choose, taken)),
     operations.map((operation) => {
       const event = events.find(operation.event);
-      const step = story.findLastIndex((told) => told === event || told === events.partner.get(event));
-      const answered = events.partner.get(story[step]) < story[step];
-      const place = answered ? Math.min(width - 9, x(operation.end ?? Infinity) + 4) : x(operation.start ?? -Infinity) - 4;
+      const step = story.findLastIndex((each) => each === event || each === events.partner.get(event));
+      const atResponse = events.partner.get(story[step]) < story[step];
+      const place = atResponse ? Math.min(width - 9, x(operation.end ?? Infinity) + 4) : x(operation.start ?? -Infinity) - 4;
       return step >= 0 && svg("g", { class: `step${operation.wrong ? " wrong" : ""}`, transform: `translate(${place} ${middle(operation)})` },
         svg("circle", { r: 8 }), svg("text", { y: 4, "text-anchor": "middle" }, step + 1));
     }));
@@ -50,7 +50,7 @@ export function draw(moment, { width, theme, events, story, choose }) {
     states.length > 0 && " · if each operation takes effect at its stroke, every answer fits but the marked one")), picture);
 }
 
-/** @param {Operation} operation @param {(moment: number) => number} x @param {number} y @param {number} right @param {string} font @param {Moment} moment @param {(event: string) => void} choose @param {Map<number, number>} taken */
+/** @param {Operation} operation @param {(time: number) => number} x @param {number} y @param {number} right @param {string} font @param {Moment} moment @param {(event: string) => void} choose @param {Map<number, number>} taken */
 function bar(operation, x, y, right, font, { wanted, states }, choose, taken) {
   const from = operation.start === null ? x(-Infinity) : x(operation.start);
   const to = operation.end === null ? right : x(operation.end);
@@ -73,26 +73,26 @@ function bar(operation, x, y, right, font, { wanted, states }, choose, taken) {
       y: inside ? y - BAR / 2 - 3 : Math.max(y + BAR / 2 + 11, line + 13) }, remark));
 }
 
-/** Equal steps between the moments at which something began or ended; what is left out has a narrow gap. @param {Operation[]} operations @param {number} left @param {number} right */
+/** A scale with equal steps between the times at which operations start or end. Omitted operations get a narrow gap. @param {Operation[]} operations @param {number} left @param {number} right */
 function scale(operations, left, right) {
-  const moments = [...new Set(operations.flatMap((o) => [o.start, o.end]).filter((at) => at !== null))].sort((a, b) => a - b);
+  const times = [...new Set(operations.flatMap((o) => [o.start, o.end]).filter((at) => at !== null))].sort((a, b) => a - b);
   const skips = new Map(operations.filter((o) => o.skipped && o.start !== null).map((o) => [o.start, o.skipped]));
-  const steps = moments.length + 1 + skips.size;
+  const steps = times.length + 1 + skips.size;
   const step = (right - left) / steps;
   let place = left;
   /** @type {{from: number, to: number, skipped: number}[]} */
   const gaps = [];
-  const places = moments.map((at) => {
+  const places = times.map((at) => {
     const skipped = skips.get(at);
     if (skipped) gaps.push({ from: place + 0.6 * step, to: place + 1.4 * step, skipped });
     place += skipped ? 2 * step : step;
     return place;
   });
   const x = (/** @type {number} */ at) => {
-    const k = moments.findIndex((other) => other >= at);
+    const k = times.findIndex((other) => other >= at);
     if (k < 0) return right;
-    if (k === 0) return moments[0] === at ? places[0] : left;
-    return places[k - 1] + ((at - moments[k - 1]) / (moments[k] - moments[k - 1])) * (places[k] - places[k - 1]);
+    if (k === 0) return times[0] === at ? places[0] : left;
+    return places[k - 1] + ((at - times[k - 1]) / (times[k] - times[k - 1])) * (places[k] - places[k - 1]);
   };
   return { x, gaps };
 }

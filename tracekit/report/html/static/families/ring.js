@@ -1,5 +1,5 @@
 // @ts-check
-// A hash table's ring at the chosen step: nodes in their order, whom each takes for the next one, and who holds the key.
+// A hash table's ring at the selected step: the nodes in order, each node's successor, and the holders of the key.
 
 import { el, shortened, svg } from "../dom.js";
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Transactions with their steps, and the cycle of their dependencies: clockwise, below those that it rests on.
+// Transactions with their steps and their dependency cycle. The cycle runs clockwise, below the transactions that it relies on.
 
 import { el, shortened, svg, traced, widthOf } from "../dom.js";
 import { arrow } from "./causality.js";
@@ -30,7 +30,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
         const opposed = edges.some((other) => other.from === edge.to && other.to === edge.from);
         const [from, to, text] = [boxes[edge.from], boxes[edge.to], `${letter(k)}. ${VERBS.get(edge.kind)}`];
         if (Math.abs(from.row - to.row) < 2) return arrow(from, to, opposed ? 26 : from.column === to.column ? 4 : 0, text, edge.cyclic);
-        // A longer arrow keeps between the two columns, where no box hides it.
+        // A longer arrow runs between the two columns, where no box hides it.
         const [start, end] = [from, to].map((box) => ({ x: box.x + (box.column ? -half : half), y: box.y + tall / 2, half: 1, tall: 1 }));
         return arrow(start, end, (1 - from.column - to.column) * Math.sign(to.row - from.row) * 50, text, edge.cyclic);
       }),
@@ -42,7 +42,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
     el("ol", { class: "argument" }, edges.map(({ text }) => el("li", {}, traced(text)))));
 }
 
-/** Two columns: the others wind down to the cycle, which goes down and up again. @param {Transaction[]} transactions @param {Dependency[]} edges */
+/** Lays out two columns: the other transactions snake down to the cycle, which runs down one column and up the other. @param {Transaction[]} transactions @param {Dependency[]} edges */
 function rowsOf(transactions, edges) {
   const events = transactions.map(({ event }) => event);
   const ring = events.filter((event) => edges.some((edge) => edge.cyclic && [edge.from, edge.to].includes(event)));
@@ -53,13 +53,13 @@ function rowsOf(transactions, edges) {
   return [...above, ...pairs(ring).map((r) => [ring.at(-r), 2 * r + 1 < ring.length ? ring[r + 1] : undefined])];
 }
 
-/** Of many steps those that matter. @param {Transaction} transaction @returns {[string, boolean][]} */
+/** The steps to show. Of a long transaction, only those that matter. @param {Transaction} transaction @returns {[string, boolean][]} */
 function linesOf({ steps }) {
   const shown = steps.length > STEPS ? [...steps.filter(([, matters]) => matters), ["…", false]] : steps;
   return shown.map(([text, matters]) => [shortened(text, LETTERS), Boolean(matters)]);
 }
 
-/** As the list below the picture counts. @param {number} k @returns {string} */
+/** The letter of an item in the list below the picture. @param {number} k @returns {string} */
 function letter(k) {
   return (k < 26 ? "" : letter(Math.floor(k / 26) - 1)) + String.fromCharCode(97 + (k % 26));
 }

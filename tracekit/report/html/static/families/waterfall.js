@@ -1,5 +1,5 @@
 // @ts-check
-// Requests: the spans that the end of one waited for, each when it was on the path, with the time that was its own.
+// A request's critical path: when each span was on the path, and its self time.
 
 import { el, plural, shortened, svg, timeText, traced } from "../dom.js";
 

@@ -1,5 +1,5 @@
 // @ts-check
-// The stretch of a run that is looked at: which events, along which axis; wheel, drag, pinch and keys move it.
+// The visible range of a run, along one axis. The wheel, dragging, pinching and keys move it.
 
 import { d3 } from "./vendor/d3.js";
 import { orderAxis, timeAxis } from "./axis.js";
@@ -8,42 +8,42 @@ import { el, shortened, timeText } from "./dom.js";
 import { drawCone, drawDensity, drawEvents, drawMessages, drawOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes } from "./cut.js";
 import { Labels } from "./labels.js";
-import { arranged, layout } from "./layout.js";
+import { arrangeLanes, layout } from "./layout.js";
 import { path } from "./order.js";
 import { drawSteps, placeSteps, stepPlaces } from "./story.js";
-import { drawVeils, unveiled, veilsIn } from "./veils.js";
+import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
 /** @typedef {import("./drawing.js").Step} Step */
 
-const FEW = 1500; // events that are drawn one by one
+const FEW = 1500; // up to this many events are drawn individually
 const AXIS = 18;
 const RIGHT = 10;
 
-export class Stretch {
+export class Viewport {
   left = 0;
   right = 1;
-  /** Which lanes there are: see `arranged`. */
-  wish = "";
+  /** The user's choice of lanes; see `arrangeLanes`. */
+  laneSpec = "";
   pending = 0;
-  /** Whether the pointer went down on the cut: then letting go is no click. */
+  /** Whether the pointer went down on the cut. Releasing it is then not a click. */
   dragged = false;
   pointedAt = -1;
   broken = "";
-  /** What was drawn last. @type {any} */
+  /** The last scene that was drawn. @type {any} */
   scene = null;
-  /** Past and future of the chosen event. @type {import("./order.js").Cone | null} */
+  /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
   cone = null;
-  /** An event chosen beside it, and the messages that lead from the one to the other. */
+  /** A second selected event, and the messages that lead from one to the other. */
   second = -1;
   /** @type {number[]} */
   path = [];
   /** @type {import("./cut.js").Cut | null} */
   cut = null;
-  /** Sends of messages that are no part of the state. @type {Set<number>} */
+  /** Sends that are not part of the state. @type {Set<number>} */
   ignored = new Set();
-  /** The messages that cross it. @type {any} */
+  /** The messages that cross the cut. @type {any} */
   crossing = null;
-  /** What a search found. @type {Set<number> | null} */
+  /** The matches of the current search. @type {Set<number> | null} */
   found = null;
 
   /**
@@ -61,7 +61,7 @@ export class Stretch {
     this.story = [];
     this.current = -1;
     this.all = false;
-    this.wanted = "order";
+    this.axisName = "order";
     this.axes = new Map();
     this.window = [0, 1];
     this.zoom = d3.zoom().filter((/** @type {any} */ event) => !event.button && (event.type === "wheel" || !this.dragged)).on("zoom", (/** @type {any} */ { transform }) => {
@@ -71,7 +71,7 @@ export class Stretch {
       this.hooks.moved();
     });
     d3.select(this.canvas).call(this.zoom).on("dblclick.zoom", null);
-    this.canvas.addEventListener("wheel", (event) => { // sideways, or with shift: along
+    this.canvas.addEventListener("wheel", (event) => { // horizontal scrolling, or Shift, pans
       if (!event.shiftKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
       event.preventDefault();
       event.stopImmediatePropagation();
@@ -85,7 +85,7 @@ export class Stretch {
   }
 
   get axis() {
-    const name = this.wanted;
+    const name = this.axisName;
     const key = name === "order" ? `order ${this.story.map((step) => step.event).join()}` : name;
     if (!this.axes.has(key)) {
       if (this.axes.size > 3) this.axes.clear(); // each takes as much memory as the times of all events
@@ -94,7 +94,7 @@ export class Stretch {
     return this.axes.get(key);
   }
 
-  /** Value of the axis at a place of the unzoomed picture. @param {number} x */
+  /** The axis value at a pixel position of the unzoomed diagram. @param {number} x */
   #value(x) {
     const { first, last } = this.#ends();
     return first + ((x - this.left) / (this.right - this.left)) * (last - first);
@@ -102,12 +102,12 @@ export class Stretch {
 
   #ends() {
     const { first, last } = this.axis;
-    const rim = (last - first || 1) * (this.run.events.count < 100 ? 0.08 : 0.01);
-    return { first: first - rim, last: last + rim };
+    const margin = (last - first || 1) * (this.run.events.count < 100 ? 0.08 : 0.01);
+    return { first: first - margin, last: last + margin };
   }
 
-  /** @param {Step[]} story @param {string} broken which colour the last step has */
-  tell(story, broken) {
+  /** @param {Step[]} story @param {string} broken the colour of the last step */
+  setStory(story, broken) {
     this.story = story;
     this.broken = broken;
     this.current = -1;
@@ -125,7 +125,7 @@ export class Stretch {
   /** @param {string} name */
   setAxis(name) {
     const [from, to] = this.seen();
-    this.wanted = name;
+    this.axisName = name;
     this.show(this.axis.x[from], this.axis.x[to]);
   }
 
@@ -137,12 +137,12 @@ export class Stretch {
     return [this.axis.event(from - rounded), this.axis.reach[last] > to + rounded && last ? last - 1 : last];
   }
 
-  /** Moves to a part of the axis. @param {number} from @param {number} to */
+  /** Moves to a range of the axis. @param {number} from @param {number} to */
   show(from, to) {
     this.#measure();
     const { first, last } = this.#ends();
     const folded = this.axis.folds.map((/** @type {any} */ fold) => (30 * (fold.to - fold.from)) / (fold.end - fold.first));
-    const least = this.wanted === "order" ? Math.min(8, ...folded) : Math.min(1000, (last - first) / 4);
+    const least = this.axisName === "order" ? Math.min(8, ...folded) : Math.min(1000, (last - first) / 4);
     const length = Math.min(last - first, Math.max(least, to - from || 8));
     from = Math.max(first, Math.min(last - length, (from + to - length) / 2));
     to = from + length;
@@ -154,16 +154,16 @@ export class Stretch {
     d3.select(this.canvas).call(this.zoom.transform, d3.zoomIdentity.translate(this.left - base * scale, 0).scale(scale));
   }
 
-  /** The story with some air around it; without one, the run. */
+  /** Fits the view to the story with a margin, or to the whole run if there is no story. */
   fit() {
     const places = this.story.map((step) => this.axis.x[step.event]);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
-    const air = this.wanted === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
-    return this.show(from - air, to + air);
+    const margin = this.axisName === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
+    return this.show(from - margin, to + margin);
   }
 
-  /** An event with its neighbours. @param {number} event */
+  /** Shows an event with its neighbours. @param {number} event */
   around(event) {
     const { reach } = this.axis;
     this.show(reach[Math.max(0, event - 40)], reach[Math.min(reach.length - 1, event + 40)]);
@@ -185,7 +185,7 @@ export class Stretch {
     this.show(from + share * (to - from), to + share * (to - from));
   }
 
-  /** Brings an event into the window. @param {number} event @param {boolean} near enough to tell it from others */
+  /** Brings an event into the window. @param {number} event @param {boolean} near also zoom in until it is distinguishable */
   reveal(event, near = false) {
     const [from, to] = this.window;
     const [x, room] = [this.axis.x[event], to - from];
@@ -195,7 +195,7 @@ export class Stretch {
     else this.draw();
   }
 
-  /** A cut at a place of the axis, one that is given, or none. @param {number | import("./cut.js").Cut | null} value @param {Set<number>} ignored */
+  /** Sets the cut: at an axis value, as given, or none. @param {number | import("./cut.js").Cut | null} value @param {Set<number>} ignored */
   setCut(value, ignored = new Set()) {
     this.ignored = ignored;
     this.cut = typeof value === "number" ? cutAt(this.run.events, this.axis, value) : value;
@@ -205,7 +205,7 @@ export class Stretch {
   }
 
   /** The lane whose part of the cut is under the pointer. @param {MouseEvent} pointer */
-  #gripped(pointer) {
+  #laneAtCut(pointer) {
     if (!this.cut || !this.scene) return null;
     const box = this.canvas.getBoundingClientRect();
     const [x, y] = [pointer.clientX - box.left, pointer.clientY - box.top - this.top];
@@ -213,12 +213,12 @@ export class Stretch {
       && Math.abs(passes(this.scene, lane.process, /** @type {any} */ (this.cut)) - x) < 8);
   }
 
-  /** A lane's part of the cut follows the pointer; with Shift the whole cut does. */
+  /** Dragging moves the cut in one lane, or the whole cut with Shift. */
   #dragCut() {
     /** @type {any} */
     let held = null;
     this.canvas.addEventListener("pointerdown", (event) => {
-      held = this.#gripped(event);
+      held = this.#laneAtCut(event);
       this.dragged = Boolean(held);
       if (held) this.canvas.setPointerCapture(event.pointerId);
     });
@@ -236,7 +236,7 @@ export class Stretch {
     });
   }
 
-  /** The event under the pointer; -1: none is near. @param {MouseEvent} pointer */
+  /** The event under the pointer, or -1 if none is near. @param {MouseEvent} pointer */
   hit(pointer) {
     const scene = this.scene;
     const box = this.canvas.getBoundingClientRect();
@@ -257,24 +257,24 @@ export class Stretch {
     return best;
   }
 
-  /** The events in the window, causes first; also of processes for whose lanes there is no room. @returns {number[]} */
+  /** The events in the window in causal order, including those of lanes that are hidden for lack of room. @returns {number[]} */
   get visible() {
     const { events, shown } = this.run;
-    const lanes = arranged(this.wish, events.processes, shown).flatMap((row) => row.members).map((process) => events.lanes[process]);
+    const lanes = arrangeLanes(this.laneSpec, events.processes, shown).flatMap((row) => row.members).map((process) => events.lanes[process]);
     return lanes.flatMap((lane) => [...lane.subarray(...this.axis.within(lane, ...this.window))]).sort((a, b) => a - b);
   }
 
-  /** How high the lanes are at most. */
-  get wanting() {
+  /** The maximum height of the lanes. */
+  get maxHeight() {
     return this.#layout(1e5).height + this.top;
   }
 
-  /** A lane for each process; those of a group lie on top of each other. @param {number} height */
+  /** Lays out one lane per process. The processes of a group share a lane. @param {number} height */
   #layout(height) {
     const { events, shown, clients } = this.run;
-    const rows = new Map(arranged(this.wish, events.processes, shown).map((row) => [row.members[0], row]));
-    const told = new Set(this.story.map((step) => events.process[step.event]));
-    const main = new Set([...rows].filter(([, row]) => row.members.some((p) => told.has(p))).map(([first]) => first));
+    const rows = new Map(arrangeLanes(this.laneSpec, events.processes, shown).map((row) => [row.members[0], row]));
+    const inStory = new Set(this.story.map((step) => events.process[step.event]));
+    const main = new Set([...rows].filter(([, row]) => row.members.some((p) => inStory.has(p))).map(([first]) => first));
     const placed = layout([...rows.keys()], main, clients, height, this.all);
     return { ...placed, lanes: placed.lanes.flatMap((lane) => {
       const { name, members } = /** @type {{name: string, members: number[]}} */ (rows.get(lane.process));
@@ -308,17 +308,17 @@ export class Stretch {
     const scale = (this.right - this.left) / (to - from || 1);
     const spans = new Map(placed.lanes.map((lane) => [lane.process, axis.within(events.lanes[lane.process], from, to)]));
     const at = (/** @type {number} */ value) => this.left + (value - from) * scale;
-    const veils = veilsIn(events, axis, from, to, scale);
-    const pieces = new Map([...spans].map(([process, span]) => [process, unveiled(events.lanes[process], span, veils)]));
+    const gaps = gapsIn(events, axis, from, to, scale);
+    const pieces = new Map([...spans].map(([process, span]) => [process, outsideGaps(events.lanes[process], span, gaps)]));
     const shown = [...pieces.values()].flat().reduce((sum, piece) => sum + piece.length, 0);
     const drawn = (/** @type {any} */ lane) => (shown > FEW ? [] : pieces.get(lane.process)?.flatMap((piece) => [...piece]));
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
       from, to, at, x: (/** @type {number} */ event) => at(axis.x[event]), spans, colours: this.run.theme, story: this.story, cone: this.cone,
-      found: this.found, veils, shown, drawn, broken: this.broken || this.run.theme.violated,
+      found: this.found, gaps, shown, drawn, broken: this.broken || this.run.theme.violated,
       labels: new Labels(pen, { x: this.left, y: 0, width: this.right - this.left, height }) };
   }
 
-  /** @param {any} [other] a pen that draws somewhere else than on the canvas */
+  /** @param {any} [other] a pen to draw with instead of the canvas */
   paint(other) {
     if (!this.root.clientWidth || !this.root.clientHeight) return;
     const s = this.#scene(other || this.canvas.getContext("2d"));
@@ -340,10 +340,10 @@ export class Stretch {
     const writePhases = this.run.phases && drawPhases(s, this.run.phases);
     const writeHoldings = drawHoldings(s, this.run.holdings);
     const writeFaults = drawFaults(s, this.run.faults.spans);
-    const gaps = s.veils.filter((/** @type {any} */ veil) => veil.missing);
+    const missing = s.gaps.filter((/** @type {any} */ gap) => gap.missing);
     if (shown > FEW) drawDensity(s, this.axis);
-    else if (gaps.length) drawDensity(s, this.axis, (value) => gaps.some((/** @type {any} */ gap) => gap.from < value && value < gap.to));
-    drawVeils(s);
+    else if (missing.length) drawDensity(s, this.axis, (value) => missing.some((/** @type {any} */ gap) => gap.from < value && value < gap.to));
+    drawGaps(s);
     writePhases?.();
     writeHoldings();
     writeFaults();
@@ -377,14 +377,14 @@ export class Stretch {
     s.pen.stroke();
   }
 
-  /** The moments along the axis; in order, those of the events that stand there. @param {any} s */
+  /** Draws the times along the axis. On the order axis, they are the times of the events at each tick. @param {any} s */
   #ticks(s) {
     const { pen, colours } = s;
     const { unit } = this.run.time;
     pen.font = `10.5px ${colours.sans}`;
     pen.fillStyle = colours.muted;
     const count = Math.max(2, Math.floor((s.right - s.left) / 110));
-    if (this.wanted === "time") {
+    if (this.axisName === "time") {
       const ticks = unit ? d3.ticks(s.from, s.to, count) : d3.ticks(s.from, s.to, count).filter(Number.isInteger);
       for (const value of ticks) pen.fillText(timeText(value, unit, ticks[1] - ticks[0], s.to), s.at(value) - 8, 12 - this.top);
       return;
