@@ -16,7 +16,7 @@ from tests.record.support import ROOT, events, processes_in, require, tracekit
 from tracekit.analysis import analyze
 from tracekit.inputs.reading import read_trace
 from tracekit.record.clients import without_passwords
-from tracekit.record.cluster import PATIENCE
+from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims
 from tracekit.record.databases.postgres import PostgresCluster
 from tracekit.record.databases.recording import new_sqlite
@@ -86,8 +86,8 @@ def test_each_workload_tells_the_levels_apart(name: str, level: str, code: int, 
     """c2 runs whole transactions after each read of c1, unless c1 holds a lock that c2 might wait for."""
     workload, database, supply = WORKLOADS[name], created(server.url, level), Supply(5, seed=1)
     history = History(Run(model=workload.model, claims=claims("postgresql", "repeatable-read", workload.model)))
-    slow, fast, client = workload.script(supply), workload.script(supply), database.connect(PATIENCE)
-    c1, c2 = Session("c1", history, lambda: client), Session("c2", history, partial(database.connect, PATIENCE))
+    slow, fast, client = workload.script(supply), workload.script(supply), database.connect(WAIT_LIMIT_S)
+    c1, c2 = Session("c1", history, lambda: client), Session("c2", history, partial(database.connect, WAIT_LIMIT_S))
     read = client.read_list
 
     def overtaken(key: str) -> list[int]:
@@ -126,7 +126,7 @@ def test_errors_before_and_at_commit(
             f"CREATE CONSTRAINT TRIGGER t AFTER INSERT ON {name} INITIALLY {when} "
             f"FOR EACH ROW EXECUTE FUNCTION {name}()"
         )
-    with closing(Session("c1", History(Run()), partial(database.connect, PATIENCE))) as session:
+    with closing(Session("c1", History(Run()), partial(database.connect, WAIT_LIMIT_S))) as session:
         assert (session.perform(Transaction(Step("write", "x", 1))).kind, session.connected) == (kind, connected)
         assert session.perform(Transaction(Step("read", "x"))).value == [Step("read", "x", None)]
 
@@ -134,7 +134,7 @@ def test_errors_before_and_at_commit(
 def test_a_commit_that_sqlite_refuses_does_not_ride_on_the_next() -> None:
     database = created("sqlite:///journal.db")
     with closing(Session("c1", History(Run()), partial(database.connect, 0.01))) as session:
-        with closing(database.connect(PATIENCE)) as reader, reader.transaction():
+        with closing(database.connect(WAIT_LIMIT_S)) as reader, reader.transaction():
             reader.read("x")
             assert session.perform(Transaction(Step("append", "x", 1))).kind == "fail"
         assert session.perform(Transaction(Step("read_list", "x"))).value == [Step("read_list", "x", [])]

@@ -87,7 +87,7 @@ def test_what_is_acknowledged_is_in_the_file(tmp_path: Path) -> None:
 
 
 def test_refusals(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(receiving, "LARGEST", 1000)
+    monkeypatch.setattr(receiving, "MAX_REQUEST_BYTES", 1000)
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
         assert (
             post(receiver, b"\xff", PROTOBUF) == post(receiver, b'{"resourceSpans":7}') == post(receiver, b"7") == 400

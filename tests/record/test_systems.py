@@ -15,7 +15,7 @@ from tests.record.support import require
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.record.clients import Target
-from tracekit.record.cluster import PATIENCE, Cluster
+from tracekit.record.cluster import WAIT_LIMIT_S, Cluster
 from tracekit.record.history import History, Session
 from tracekit.record.load import running
 from tracekit.record.nemesis import Nemesis
@@ -41,7 +41,7 @@ def listening_hosts(cluster: Cluster) -> set[str]:
 def assert_holds(system: System, cluster: Cluster, workload: Workload) -> None:
     history, endpoints = History(Run(model=workload.model)), [cluster.endpoint(node) for node in cluster.nodes]
     clients = sessions(system, [Target(endpoint, 10, {}, endpoints) for endpoint in endpoints], history, 3)
-    with running(clients, workload, keys=2, rate=500, grace=PATIENCE):
+    with running(clients, workload, keys=2, rate=500, grace=WAIT_LIMIT_S):
         cluster.wait_for("answers", lambda: history.outcomes["ok"] >= 20)
     assert analyze(history.trace()).exit_code == 0, workload.model
 
@@ -65,11 +65,11 @@ def test_workloads_and_faults(system: System) -> None:
             others = cluster.others(old)
             cluster.wait_for("a write", lambda: any(write(system, cluster, node, 2) == "ok" for node in others))
             if system is redis.SYSTEM:
-                assert write(system, cluster, old, PATIENCE) == "ok", "Redis has two primaries now"
+                assert write(system, cluster, old, WAIT_LIMIT_S) == "ok", "Redis has two primaries now"
             else:
                 assert write(system, cluster, old, 0.3) != "ok"
             with nemesis.kill(old):
-                assert write(system, cluster, old, PATIENCE) == "fail"
+                assert write(system, cluster, old, WAIT_LIMIT_S) == "fail"
 
 
 def test_a_command_that_times_out_is_unknown_and_takes_effect_once() -> None:
@@ -87,13 +87,13 @@ def test_a_proxy_delays_both_ways_and_loses_nothing_in_a_partition() -> None:
     require("redis")
     with redis.RedisCluster(2) as cluster:
         nemesis = Nemesis(cluster, History(Run()), print)
-        with socket.create_connection(("127.0.0.1", cluster.port("n2", "n1", "client")), PATIENCE) as link:
+        with socket.create_connection(("127.0.0.1", cluster.port("n2", "n1", "client")), WAIT_LIMIT_S) as link:
             link.settimeout(0.1)
             with nemesis.partition("n2"):
                 link.sendall(b"INCR x\r\n")
                 with pytest.raises(TimeoutError):
                     link.recv(100)
-            link.settimeout(PATIENCE)
+            link.settimeout(WAIT_LIMIT_S)
             assert link.recv(100) == b":1\r\n"
             with nemesis.delay("n1", 0.05):
                 sent = time.monotonic()

@@ -1,1 +1,1 @@
-"""Recording real systems: clients that run workloads, servers on loopback, and faults."""
+"""Records real systems: clients that run workloads, servers on loopback, and fault injection."""

@@ -1,7 +1,8 @@
-"""What a client of a real system is, and what its errors prove.
+"""The interface of a client of a real system, and what its errors prove.
 
-A client is an object with a method for each call of a workload (`workloads`). It serves one thread and never repeats
-a request that may have taken effect. It may have `close()`, and `revision`: the store's number for its last answer.
+A client is an object with one method per call of a workload (see `workloads`). It serves one thread and never retries a
+request that may have taken effect. It may also have `close()`, and `revision`: the store's revision in its last
+response.
 """
 
 from __future__ import annotations
@@ -16,11 +17,11 @@ from tracekit.errors import TracekitError
 
 
 class Rejected(Exception):
-    """Raised by a client that knows that its call had no effect, and never will have."""
+    """Raised by a client that knows that its call had no effect and never will."""
 
 
 class Aborted(Rejected):
-    """A transaction was rolled back. That is routine: the connection is fit for the next one."""
+    """A transaction was rolled back. This is routine, and the connection remains usable."""
 
 
 @dataclass(frozen=True)
@@ -29,9 +30,9 @@ class Target:
 
     Attributes
     ----------
-    endpoint: its own server, ``host:port`` or a URL.
-    timeout: seconds to wait for an answer.
-    options: values of the system's own options.
+    endpoint: its own server, as ``host:port`` or a URL.
+    timeout: seconds to wait for a response.
+    options: the values of the system's own options.
     endpoints: all servers, for systems whose clients have to find a primary.
     """
 
@@ -42,7 +43,7 @@ class Target:
 
     @property
     def address(self) -> tuple[str, int]:
-        """Host and port of the endpoint. Raises ValueError if one is missing."""
+        """The endpoint's host and port. Raises ValueError if either is missing."""
         url = urlsplit(self.endpoint if "://" in self.endpoint else f"//{self.endpoint}")
         if not url.hostname or url.port is None:
             raise ValueError("an endpoint needs a host and a port")
@@ -50,7 +51,7 @@ class Target:
 
 
 def require(library: str | None) -> None:
-    """Raises TracekitError TK501 if a module of the extra `record` is missing."""
+    """Raises TracekitError TK501 if a module from the `record` extra is missing."""
     try:
         if library:
             importlib.import_module(library)
@@ -79,7 +80,7 @@ def had_no_effect(error: BaseException) -> bool:
 
 
 def describe_error(error: BaseException) -> str:
-    """One short line: ``TimeoutError: timed out``."""
+    """Describes an error in one short line: ``TimeoutError: timed out``."""
     text = without_passwords(str(error)).partition("\n")[0][:200]
     if text and isinstance(error, Rejected):
         return text
@@ -87,5 +88,5 @@ def describe_error(error: BaseException) -> str:
 
 
 def without_passwords(text: str) -> str:
-    """Text with the credentials of its URLs hidden. People share histories and error messages."""
+    """Hides the credentials in URLs, because people share histories and error messages."""
     return re.sub(r"(?is)(://)[^@]*(?:@[^/@\s]*)*(?=@)|((?:password|passwd|pwd)(?:=|%3D))[^&]*", r"\1\2***", text)

@@ -1,4 +1,4 @@
-"""Servers as child processes on loopback: started, signalled by their own ids, and none left behind."""
+"""Runs servers as child processes on loopback. They are signalled by process id, and none is left behind."""
 
 from __future__ import annotations
 
@@ -22,37 +22,38 @@ from tracekit.record.network import LOOPBACK, Link, Network
 
 T = TypeVar("T")
 
-PATIENCE = 120.0
-"""Seconds after which something that should happen soon is given up, even on a busy machine."""
+WAIT_LIMIT_S = 120.0
+"""How long to wait for something that should happen promptly. It is generous enough for a busy machine."""
 
 NOBODY = 65534
-"""The id of the user, and of the group, that own no files."""
+"""The id of the user and group ``nobody``, which own no files."""
 
 INHERITED = ("PATH", "HOME", "LD_LIBRARY_PATH", "PYTHONPATH")
-"""All that servers get of the environment. Variables such as ETCD_WAL_DIR would point them at a real installation."""
+"""The only environment variables that servers get. Others, like ETCD_WAL_DIR, could point at a real installation."""
 
 
 def program(name: str, package: str) -> str:
-    """The path of a program. Raises TracekitError TK501, which names the Debian package, if it is not installed."""
-    found = shutil.which(name)
-    if found is None:
+    """The path of a program. If it is missing, raises TracekitError TK501, which names the Debian package."""
+    path = shutil.which(name)
+    if path is None:
         raise TracekitError(
             "TK501", f"{name} is not installed", at="PATH", help=f"on Debian or Ubuntu: apt-get install {package}"
         )
-    return found
+    return path
 
 
 class Cluster(ABC):
-    """The nodes n1, n2, ... of one system. They all serve when the `with` block begins; after it nothing is left.
+    """The nodes n1, n2, ... of one system. All are serving when the `with` block starts, and removed when it ends.
 
     Raises
     ------
-    TracekitError: TK501 the server is not installed, TK502 one stopped by itself, TK503 they did not get ready.
+    TracekitError: TK501 if the server is not installed, TK502 if one stops by itself, TK503 if they do not become
+        ready.
     """
 
     kill_signal = signal.SIGKILL
     refuses_root = False
-    """If so, and tracekit runs as root, the servers run as the user nobody."""
+    """If set and tracekit runs as root, the servers run as the user nobody."""
 
     def __init__(self, size: int) -> None:
         self.nodes = [f"n{number}" for number in range(1, size + 1)]
@@ -66,7 +67,7 @@ class Cluster(ABC):
 
     @abstractmethod
     def prepare(self) -> None:
-        """Before the first start: sets up the proxies between the nodes (`route`), and their files."""
+        """Sets up the proxies between the nodes (`route`) and the nodes' files, before the first start."""
 
     @abstractmethod
     def command(self, node: str) -> list[str]:
@@ -74,22 +75,23 @@ class Cluster(ABC):
 
     @abstractmethod
     def role(self, node: str) -> str | None:
-        """Asks a node whether it is ``leader`` or ``follower``. None or OSError: it does not serve."""
+        """Asks a node whether it is ``leader`` or ``follower``. None or OSError means that it is not serving."""
 
     def fail_over(self, lost: str) -> str | None:
-        """For systems without elections: promotes another node if the lost one was the leader, and returns it."""
+        """For systems without elections: if the lost node was the leader, promotes another and returns it."""
         return None
 
     def rejoin(self, node: str) -> None:
-        """For systems without elections: makes a node that is back follow the leader."""
+        """For systems without elections: makes a recovered node follow the leader."""
         return
 
     # Addresses and files
 
     def port(self, *name: str) -> int:
-        """A free port, the same for the same name: ``port("n1", "client")``."""
+        """Reserves a free port. The same name always gives the same port: ``port("n1", "client")``."""
         if name not in self._ports:
-            # Linux lets a server listen beside this socket, and gives the port to nobody else while the server is down.
+            # On Linux a server can listen despite this socket, which keeps others off the port while the server is
+            # down.
             holder = self._resources.enter_context(socket.socket())
             holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             holder.bind((LOOPBACK, 0))
@@ -103,11 +105,11 @@ class Cluster(ABC):
         self.network.listen(Link(source, target, self.port(target, use), inspect), self.port(source, target, use))
 
     def endpoint(self, node: str) -> str:
-        """Where clients reach a node. Partitions and delays never come between them."""
+        """The address at which clients reach a node. Partitions and delays never affect it."""
         return f"{LOOPBACK}:{self.port(node, 'client')}"
 
     def log(self, node: str) -> Path:
-        """All that a node has printed, across restarts."""
+        """The file with everything that a node has printed, across restarts."""
         return self.folder / f"{node}.log"
 
     def last_lines(self, node: str) -> str:
@@ -116,7 +118,7 @@ class Cluster(ABC):
         return "\n".join(line[:300] for line in lines) or "no output"
 
     def others(self, *nodes: str) -> list[str]:
-        """All nodes but these."""
+        """All nodes except these."""
         return [node for node in self.nodes if node not in nodes]
 
     # Processes
@@ -146,11 +148,11 @@ class Cluster(ABC):
             (self.folder / node).mkdir(0o700)
 
     def start(self, node: str) -> None:
-        """Starts a node with the data that it has. Does not wait for it."""
+        """Starts a node with its existing data. Does not wait until it is ready."""
         self.processes[node] = self.spawn(node, self.command(node))
 
     def spawn(self, node: str, command: list[str]) -> subprocess.Popen[bytes]:
-        """Starts a program in a node's folder, which from then on belongs to the servers' user."""
+        """Starts a program in a node's folder, and hands that folder over to the servers' user."""
         if self._user:
             self.folder.chmod(0o711)
             os.chown(self.folder / node, self._user, self._user)
@@ -167,21 +169,21 @@ class Cluster(ABC):
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                process_group=0,  # Ctrl-C is for the recorder alone
+                process_group=0,  # Only the recorder should get Ctrl-C.
             )
 
     def kill(self, node: str) -> None:
-        """Sends `kill_signal`, if the node runs. Returns when it is gone."""
+        """Sends `kill_signal` if the node is running, and waits until it has exited."""
         if process := self.processes.get(node):
             process.send_signal(self.kill_signal)
             with suppress(subprocess.TimeoutExpired):
-                process.wait(PATIENCE / 4)
-            process.kill()  # does nothing if it has ended
+                process.wait(WAIT_LIMIT_S / 4)
+            process.kill()  # This does nothing if it has exited.
             self.processes.pop(node).wait()
             self._paused.discard(node)
 
     def pause(self, node: str) -> None:
-        """SIGSTOP. On Linux, returns when all threads of the node stand still."""
+        """Sends SIGSTOP. On Linux, waits until all of the node's threads have stopped."""
         self._paused.add(node)
         process = self.processes[node]
         process.send_signal(signal.SIGSTOP)
@@ -189,7 +191,7 @@ class Cluster(ABC):
             os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self, node: str) -> None:
-        """SIGCONT."""
+        """Sends SIGCONT."""
         self.processes[node].send_signal(signal.SIGCONT)
         self._paused.discard(node)
 
@@ -208,26 +210,26 @@ class Cluster(ABC):
     # Waiting
 
     def wait_for(self, what: str, condition: Callable[[], T | None]) -> T:
-        """The first true value of `condition`. Raises TracekitError TK502, or TK503 after `PATIENCE`."""
-        deadline = time.monotonic() + PATIENCE
-        while not (found := condition()):
+        """Polls until `condition` gives a true value. Raises TracekitError TK502, or TK503 after `WAIT_LIMIT_S`."""
+        deadline = time.monotonic() + WAIT_LIMIT_S
+        while not (value := condition()):
             self.check()
             if time.monotonic() > deadline:
                 raise TracekitError(
                     "TK503",
-                    f"gave up waiting for {what} after {PATIENCE:.0f} s",
+                    f"gave up waiting for {what} after {WAIT_LIMIT_S:.0f} s",
                     found=", ".join(f"{node}: {self._role(node) or 'does not serve'}" for node in self.nodes),
                     help="check that the machine has free memory and disk space, and try again",
                 )
             time.sleep(0.03)
-        return found
+        return value
 
     def wait_until_ready(self) -> None:
-        """Returns when all nodes serve."""
+        """Waits until all nodes are serving."""
         self.wait_for("all servers to be ready", lambda: all(map(self._role, self.nodes)))
 
     def leader(self) -> str:
-        """Waits for a node that says that it leads."""
+        """Waits for a node that reports being the leader, and returns it."""
         return self.wait_for("a leader", lambda: next((n for n in self.nodes if self._role(n) == "leader"), None))
 
     def _role(self, node: str) -> str | None:

@@ -20,12 +20,13 @@ from tracekit.trace.trace import Trace
 
 
 class History:
-    """Operations and faults in the order of one clock. Any thread may add to it. Memory: O(events).
+    """Operations and faults, ordered by one clock. It is thread-safe. Memory: O(events).
 
     Attributes
     ----------
-    prefix: stands before every key on the servers, so that keys begin empty and nobody's data is touched.
-    outcomes, errors: how many operations ended in ok, fail and info; and with each error.
+    prefix: prepended to every key on the servers, so that keys start empty and no existing data is touched.
+    outcomes: how many operations ended in ok, fail and info.
+    errors: how many operations ended with each error.
     """
 
     def __init__(self, run: Run) -> None:
@@ -34,11 +35,11 @@ class History:
         self.errors: Counter[str] = Counter()
         self._builder = TraceBuilder(run=run)
         self._lock = threading.Lock()
-        # Comparable with the times in servers' logs, but a step of the wall clock cannot reorder operations.
+        # Times are comparable with those in server logs, but a wall clock step cannot reorder operations.
         self._epoch = time.time_ns() - time.monotonic_ns()
 
     def add(self, event: Mapping[str, Any]) -> None:
-        """Records an event, now."""
+        """Records an event at the current time."""
         with self._lock:
             self._builder.add({**event, "time_ns": self._epoch + time.monotonic_ns()})
             if event["kind"] in ("ok", "fail", "info"):
@@ -47,19 +48,19 @@ class History:
                 self.errors[event["error"]] += 1
 
     def fault(self, name: str, **fields: Any) -> None:
-        """Records an event of the vocabulary `fault`; name and fields are given without ``fault.``."""
+        """Records an event of the `fault` vocabulary. Give the name and the fields without the ``fault.`` prefix."""
         named = {f"fault.{field}": value for field, value in fields.items()}
         self.add({"process": NEMESIS, "kind": "fault", "name": f"fault.{name}", **named})
 
     def trace(self) -> Trace:
-        """What was recorded so far. Calls that are still waiting have no completion."""
+        """The trace recorded so far. Pending calls have no completion."""
         with self._lock:
             trace = self._builder.build()
         return replace(trace, run=replace(trace.run, clocks=dict.fromkeys(trace.processes, "recorder")))
 
 
 class Session:
-    """One client process: makes calls one at a time, records them, and connects again after an error."""
+    """One client process. It makes one call at a time, records it, and reconnects after an error."""
 
     def __init__(self, name: str, history: History, connect: Callable[[], Any]) -> None:
         self.name = name
@@ -70,11 +71,11 @@ class Session:
 
     @property
     def connected(self) -> bool:
-        """False before the first call, and after an error that cost the connection."""
+        """False before the first call, and after an error that closed the connection."""
         return self._client is not None
 
     def perform(self, call: Request) -> Outcome:
-        """Makes and records a call. An error of the client is an outcome, never an exception."""
+        """Makes and records a call. A client error becomes an outcome and is never raised."""
         self._calls += 1
         event = {"process": self.name, "op": self._calls, **call.columns(call.value)}
         self._history.add({**event, "kind": "invoke"})
@@ -89,12 +90,12 @@ class Session:
             certain = self._client is None or had_no_effect(error)
             outcome = Outcome("fail" if certain else "info", error=describe_error(error))
             if not isinstance(error, Aborted):
-                self.close()  # on this connection, a late answer could be taken for that of the next call
+                self.close()  # a late response could be mistaken for that of the next call
         self._history.add({**event, "kind": outcome.kind, "error": outcome.error})
         return outcome
 
     def close(self) -> None:
-        """Disconnects. The next call connects again."""
+        """Disconnects. The next call reconnects."""
         client, self._client = self._client, None
         with suppress(Exception):
             client.close()

@@ -1,4 +1,4 @@
-"""Clients that run a workload in the background, a thread each."""
+"""Runs a workload in the background, with one thread per client."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from contextlib import closing, contextmanager
 from tracekit.record.history import Session
 from tracekit.record.workloads import Script, Supply, Workload
 
-BACKOFF = 0.1
-"""Seconds that a client waits after an error, so that refusals of a dead server do not fill the history."""
+BACKOFF_S = 0.1
+"""Seconds that a client waits after an error, so that a dead server's refusals do not flood the history."""
 
 
 @contextmanager
 def running(sessions: Sequence[Session], workload: Workload, *, keys: int, rate: float, grace: float) -> Iterator[None]:
-    """Runs the workload while the block runs.
+    """Runs the workload for the duration of the `with` block.
 
     Parameters
     ----------
-    rate: calls a second of all clients together, on average; 0: no limit.
-    grace: seconds to wait for open calls at the end. A client that hangs for longer is abandoned.
+    rate: the average calls per second of all clients together, or 0 for no limit.
+    grace: seconds to wait for pending calls at the end. A client that hangs for longer is abandoned.
     """
     stop, supply = threading.Event(), Supply(keys)
 
@@ -33,7 +33,7 @@ def running(sessions: Sequence[Session], workload: Workload, *, keys: int, rate:
                 due = time.monotonic() + (random.expovariate(rate / len(sessions)) if rate else 0)
                 outcome = session.perform(call)
                 call = script.send(outcome)
-                if stop.wait(max(due - time.monotonic(), 0 if session.connected else BACKOFF)):
+                if stop.wait(max(due - time.monotonic(), 0 if session.connected else BACKOFF_S)):
                     return
 
     threads = []

@@ -1,4 +1,4 @@
-"""Faults. Each is a `with` block: it lasts while the block runs, and both its ends are recorded."""
+"""Fault injection. Each fault lasts for the duration of a `with` block, and its start and end are recorded."""
 
 from __future__ import annotations
 
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from tracekit.record.history import History
 
 FAULTS = ("kill", "pause", "partition", "delay")
-LONGEST = 3.0
-"""Seconds that a fault lasts, and the calm before it, if the recording is long enough."""
+MAX_PHASE_S = 3.0
+"""The duration of a fault, and of the quiet period before it, if the recording is long enough."""
 
 
 @dataclass(frozen=True)
 class Nemesis:
-    """Breaks a cluster, as Jepsen's process of this name does. say: gets a sentence for each step.
+    """Injects faults into a cluster, like Jepsen's nemesis. `say` is called with a sentence for each step.
 
-    A block that ends with an exception repairs nothing: the cluster is about to be removed.
+    A block that ends with an exception repairs nothing, because the cluster is about to be removed.
     """
 
     cluster: Cluster
@@ -35,7 +35,7 @@ class Nemesis:
 
     @contextmanager
     def kill(self, node: str) -> Iterator[None]:
-        """A crash; afterwards the node starts again with its data."""
+        """Kills a node, and afterwards restarts it with its data."""
         self.history.fault("kill", process=node)
         self.cluster.kill(node)
         self.say(f"killed {node} ({self.cluster.kill_signal.name})")
@@ -46,7 +46,7 @@ class Nemesis:
 
     @contextmanager
     def pause(self, node: str) -> Iterator[None]:
-        """SIGSTOP, then SIGCONT."""
+        """Sends SIGSTOP, and afterwards SIGCONT."""
         self.history.fault("pause", process=node)
         self.cluster.pause(node)
         self.say(f"paused {node} (SIGSTOP)")
@@ -69,7 +69,7 @@ class Nemesis:
 
     @contextmanager
     def delay(self, node: str, seconds: float = 0.2) -> Iterator[None]:
-        """Delays all that a node exchanges with the other nodes."""
+        """Delays all traffic between a node and the other nodes."""
         self.cluster.network.delays[node] = seconds
         self.history.fault("delay", process=node, delay_ns=round(seconds * 1e9))
         self.say(f"delayed the links of {node} by {duration(round(seconds * 1e9))}")
@@ -85,14 +85,14 @@ class Nemesis:
             self.say(f"promoted {promoted} to primary")
 
     def run(self, faults: Sequence[str], seconds: float) -> None:
-        """Injects the faults in turn for so long: each at the leader first, in later rounds at any node.
+        """Injects the faults in turn for `seconds`: at the leader in the first round, and then at random nodes.
 
-        The cluster recovers between two faults. If that is slow, the first round takes longer than `seconds`.
+        The cluster recovers between faults. If recovery is slow, the first round takes longer than `seconds`.
         """
         if faults:
             self.cluster.wait_for("the first operation to succeed", lambda: self.history.outcomes["ok"])
         end = time.monotonic() + seconds
-        phase = min(LONGEST, seconds / (2 * len(faults) + 1))
+        phase = min(MAX_PHASE_S, seconds / (2 * len(faults) + 1))
         for turn, fault in enumerate(itertools.cycle(faults)):
             first_round = turn < len(faults)
             if not first_round and end - time.monotonic() < 3 * phase:

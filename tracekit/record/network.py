@@ -1,7 +1,7 @@
-"""The network between servers: TCP proxies on loopback that can hold back what one node sends and receives.
+"""The network between servers: TCP proxies on loopback that can delay a node's traffic.
 
-A partition is an endless delay. As on a real network, connections are not reset: they fall silent, and those that
-nobody has given up go on when it heals.
+A partition is an infinite delay. As on a real network, connections are not reset. They go silent, and those that
+neither side has closed resume when the partition heals.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from dataclasses import dataclass, replace
 LOOPBACK = "127.0.0.1"
 CHUNK = 1 << 16
 WINDOW = 1024
-"""Chunks in flight in one direction of a connection, before the sender has to wait."""
-POLL = 0.005
-"""Seconds between two looks at whether held data may pass."""
+"""Maximum chunks in flight in one direction of a connection before the sender has to wait."""
+POLL_S = 0.005
+"""Seconds between checks of whether delayed data may pass."""
 
 
 @dataclass
 class Link:
-    """Connections from the node `source` to a port of the node `target`. Each connection gets its own copy.
+    """Describes connections from the node `source` to a port of the node `target`. Each connection gets a copy.
 
-    inspect: sees each chunk from the source and returns what to pass on. Where all nodes must use the same address for
-        the target, it finds out who is calling, and sets `source`.
+    inspect: is given each chunk from the source and returns what to forward. If all nodes must use the same address for
+        the target, it identifies the caller and sets `source`.
     """
 
     source: str | None
@@ -36,11 +36,11 @@ class Link:
 
 
 class Network:
-    """Proxies, served by one thread until `close`.
+    """The proxies, served by one thread until `close`.
 
     Attributes
     ----------
-    delays: seconds added to each direction of all links of a node. A change applies to data in flight as well.
+    delays: by node, the seconds added to each direction of all its links. A change also applies to data in flight.
     """
 
     def __init__(self) -> None:
@@ -52,7 +52,7 @@ class Network:
         self._thread.start()
 
     def listen(self, link: Link, port: int) -> None:
-        """Passes connections to `port` on over the link."""
+        """Forwards connections to `port` over the link."""
         starting = asyncio.start_server(lambda r, w: self._serve(replace(link), r, w), LOOPBACK, port)
         self._servers.append(asyncio.run_coroutine_threadsafe(starting, self._loop).result())
 
@@ -69,18 +69,22 @@ class Network:
 
     async def _serve(self, link: Link, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer), suppress(OSError, asyncio.CancelledError):
-            answers, onward = await _connect(link.port)
+            responses, onward = await _connect(link.port)
             with closing(onward):
-                await asyncio.gather(self._pump(link, reader, onward, True), self._pump(link, answers, writer, False))
+                await asyncio.gather(self._pump(link, reader, onward, True), self._pump(link, responses, writer, False))
 
-    async def _pump(self, link: Link, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, out: bool) -> None:
-        """One direction. Reading goes on while data is held, so that delays of successive chunks do not add up."""
+    async def _pump(
+        self, link: Link, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, outbound: bool
+    ) -> None:
+        """Forwards one direction. It keeps reading while data is held, so that delays do not accumulate."""
         in_flight: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(WINDOW)
 
         async def receive() -> None:
             with suppress(OSError):
                 while data := await reader.read(CHUNK):
-                    await in_flight.put((time.monotonic(), link.inspect(link, data) if out and link.inspect else data))
+                    await in_flight.put(
+                        (time.monotonic(), link.inspect(link, data) if outbound and link.inspect else data)
+                    )
             await in_flight.put((time.monotonic(), b""))
 
         receiving = asyncio.create_task(receive())
@@ -88,7 +92,7 @@ class Network:
             while True:
                 sent, data = await in_flight.get()
                 while time.monotonic() - sent < max(self.delays.get(link.source, 0), self.delays.get(link.target, 0)):
-                    await asyncio.sleep(POLL)
+                    await asyncio.sleep(POLL_S)
                 if not data:
                     break
                 writer.write(data)
@@ -97,7 +101,7 @@ class Network:
 
 
 async def _connect(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Tries for a second. A caller would retry if refused, but the proxy has accepted, so it retries in its place."""
+    """Retries for a second on behalf of the caller, who cannot see a refusal once the proxy has accepted."""
     for _ in range(20):
         with suppress(ConnectionRefusedError):
             return await asyncio.open_connection(LOOPBACK, port)

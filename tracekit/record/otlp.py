@@ -1,8 +1,9 @@
-"""An OTLP/HTTP receiver on loopback: any instrumented program can send it spans.
+"""An OTLP/HTTP receiver on loopback, to which any instrumented program can send spans.
 
-`opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "OTLP/HTTP".
-Protobuf messages written one after the other are one valid message. So each request is appended to the file before it
-is acknowledged, and what was acknowledged can be read even if the receiver is killed.
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_, docs/specification.md, "OTLP/HTTP".
+
+Concatenated protobuf messages form one valid message. Each request is therefore appended to the file before it is
+acknowledged, and everything acknowledged is readable even if the receiver is killed.
 """
 
 from __future__ import annotations
@@ -23,24 +24,24 @@ from opentelemetry.proto.trace.v1.trace_pb2 import TracesData
 
 from tracekit.errors import TracekitError
 
-LARGEST = 1 << 26
-"""Bytes of a request, also after decompression."""
+MAX_REQUEST_BYTES = 1 << 26
+"""Maximum size of a request, both before and after decompression."""
 PROTOBUF, JSON = "application/x-protobuf", "application/json"
 OTHER_SIGNALS = ("/v1/metrics", "/v1/logs")
-"""Acknowledged and dropped: SDKs send them to the same endpoint, and would fill the program's log with errors."""
+"""These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every refusal."""
 
 
 class Receiver(ThreadingHTTPServer):
-    """Listens inside a ``with`` block. The file is not touched before the first span arrives.
+    """Listens for the duration of a ``with`` block. The file is not touched until the first span arrives.
 
     Attributes
     ----------
-    spans, refused: how many spans were written, and how many requests refused, so far.
-    reason: why the last one was refused.
+    spans, refused: how many spans have been written, and how many requests have been refused.
+    reason: why the last request was refused.
 
     Raises
     ------
-    TracekitError: TK243 where the port is taken.
+    TracekitError: TK243 if the port is in use.
     """
 
     request_queue_size = 128
@@ -63,7 +64,7 @@ class Receiver(ThreadingHTTPServer):
 
     def __exit__(self, *error: object) -> None:
         self.shutdown()
-        with self._lock:  # connections that are kept alive outlive the listening socket
+        with self._lock:  # keep-alive connections outlive the listening socket
             self._stopped = True
         self.server_close()
 
@@ -79,7 +80,7 @@ class Receiver(ThreadingHTTPServer):
                 raise _Refusal(HTTPStatus.SERVICE_UNAVAILABLE, "the recording has ended")
             try:
                 with self.path.open("ab") as file:
-                    file.truncate(self._size)  # an older recording, or half a request from when the disk was full
+                    file.truncate(self._size)  # Drop an older recording, or half a request from when the disk was full.
                     file.write(data)
             except OSError as error:
                 raise _Refusal(HTTPStatus.SERVICE_UNAVAILABLE, f"cannot write the file: {error.strerror}") from None
@@ -103,7 +104,7 @@ class _Handler(BaseHTTPRequestHandler):
     error_content_type, error_message_format = "text/plain", "%(explain)s\n"
 
     def handle(self) -> None:
-        with suppress(OSError):  # the program has gone away
+        with suppress(OSError):  # the client disconnected
             super().handle()
 
     def do_POST(self) -> None:
@@ -121,19 +122,19 @@ class _Handler(BaseHTTPRequestHandler):
         except (ValueError, TypeError, RecursionError, zlib.error, DecodeError, json_format.Error):
             self.send_error(HTTPStatus.BAD_REQUEST, explain="the body is not a valid export request")
         else:
-            answer = b"{}" if kind == JSON else b""
+            response = b"{}" if kind == JSON else b""
             self.send_response(HTTPStatus.OK)
             self.send_header("Content-Type", JSON if kind == JSON else PROTOBUF)
-            self.send_header("Content-Length", str(len(answer)))
+            self.send_header("Content-Length", str(len(response)))
             self.end_headers()
-            self.wfile.write(answer)
+            self.wfile.write(response)
 
     def _body(self) -> bytes:
         if self.headers.get("Transfer-Encoding", "").lower() != "chunked":
-            return self._read(int(self.headers.get("Content-Length", 0)), LARGEST)
+            return self._read(int(self.headers.get("Content-Length", 0)), MAX_REQUEST_BYTES)
         body = bytearray()  # Node's exporter sends chunks
         while size := int(self.rfile.readline(256).partition(b";")[0], 16):
-            body += self._read(size, LARGEST - len(body))
+            body += self._read(size, MAX_REQUEST_BYTES - len(body))
             self.rfile.readline(2)
         self.rfile.readline(2)
         return bytes(body)
@@ -152,11 +153,11 @@ class _Handler(BaseHTTPRequestHandler):
         super().send_error(code, None, explain)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Requests are counted instead."""
+        """Suppresses the request log. Requests are counted instead."""
 
 
 def _too_large() -> _Refusal:
-    return _Refusal(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"the request is larger than {LARGEST >> 20} MiB")
+    return _Refusal(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"the request is larger than {MAX_REQUEST_BYTES >> 20} MiB")
 
 
 def _decompress(body: bytes, encoding: str) -> bytes:
@@ -164,8 +165,8 @@ def _decompress(body: bytes, encoding: str) -> bytes:
         return body
     if encoding not in ("gzip", "deflate"):
         raise _Refusal(HTTPStatus.UNSUPPORTED_MEDIA_TYPE, "the compression must be gzip, deflate or none")
-    stream = zlib.decompressobj(32 + zlib.MAX_WBITS)  # either header
-    data = stream.decompress(body, LARGEST)
+    stream = zlib.decompressobj(32 + zlib.MAX_WBITS)  # accepts a gzip or zlib header
+    data = stream.decompress(body, MAX_REQUEST_BYTES)
     if stream.unconsumed_tail:
         raise _too_large()
     if not stream.eof or stream.unused_data:
@@ -174,7 +175,7 @@ def _decompress(body: bytes, encoding: str) -> bytes:
 
 
 def parse_request(body: bytes, kind: str) -> TracesData:
-    """An export request in the content type `kind`, as TracesData, which has the same fields."""
+    """Parses an export request of content type `kind` as TracesData, which has the same fields."""
     if kind == PROTOBUF:
         return TracesData.FromString(body)
     if kind != JSON:
@@ -183,7 +184,7 @@ def parse_request(body: bytes, kind: str) -> TracesData:
 
 
 def _base64_ids(value: dict[str, Any]) -> dict[str, Any]:
-    """OTLP/JSON has ids in hexadecimal, where protobuf's JSON has base64."""
+    """Converts ids from OTLP/JSON's hexadecimal to the base64 that protobuf's JSON parser expects."""
     for name in ("traceId", "spanId", "parentSpanId"):
         if isinstance(value.get(name), str) and len(value[name]) in (16, 32):
             value[name] = base64.b64encode(bytes.fromhex(value[name])).decode()

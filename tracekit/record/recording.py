@@ -1,4 +1,4 @@
-"""One recording from start to end: servers, clients, faults."""
+"""Runs one recording from start to finish, with its servers, clients and faults."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tracekit.record.workloads import Workload
 
 @dataclass(frozen=True)
 class Load:
-    """What the clients do. The fields are options of ``tracekit record``; times are in seconds."""
+    """What the clients do. The fields are options of ``tracekit record``, with times in seconds."""
 
     workload: Workload
     clients: int
@@ -33,7 +33,7 @@ class Load:
     def run(
         self, clients: Sequence[Session], say: Callable[[str], None], nemesis: Nemesis | None, faults: Sequence[str]
     ) -> None:
-        """Lets the clients work for the duration. nemesis: None if the servers are not tracekit's own."""
+        """Runs the clients for the duration. `nemesis` is None if tracekit did not start the servers."""
         say(f"recording {count(self.clients, 'client')} for {self.duration:g} s; Ctrl-C keeps what was recorded")
         with running(clients, self.workload, keys=self.keys, rate=self.rate, grace=2 * self.timeout):
             if nemesis:
@@ -44,7 +44,7 @@ class Load:
 
 @dataclass(frozen=True)
 class Plan:
-    """What to record: running servers (`endpoints`), or so many new ones (`start`)."""
+    """What to record: either running servers (`endpoints`), or a number of new ones (`start`)."""
 
     system: System
     load: Load
@@ -55,7 +55,7 @@ class Plan:
 
 
 def record(plan: Plan, history: History, say: Callable[[str], None]) -> None:
-    """Carries out a plan. However that ends, `history` keeps what happened, and no server is left.
+    """Carries out a plan. However it ends, `history` keeps what happened and no server is left running.
 
     Raises
     ------
@@ -73,17 +73,17 @@ def record(plan: Plan, history: History, say: Callable[[str], None]) -> None:
             nemesis = Nemesis(cluster, history, say)
         targets = [Target(endpoint, plan.load.timeout, plan.options, endpoints) for endpoint in endpoints]
         if nemesis is None:
-            _reach_one(system, targets)
+            _require_reachable(system, targets)
             say(f"the keys {history.prefix}* will remain on the servers")
         plan.load.run(sessions(system, targets, history, plan.load.clients), say, nemesis, plan.faults)
 
 
 def sessions(system: System, targets: Sequence[Target], history: History, number: int) -> list[Session]:
-    """c1, c2, ... spread over the targets in turn. Each stays with its server, to see what that does under faults."""
+    """Assigns c1, c2, ... to the targets round-robin. Each sticks to its server, to observe it under faults."""
     return [Session(f"c{n + 1}", history, partial(system.connect, targets[n % len(targets)])) for n in range(number)]
 
 
-def _reach_one(system: System, targets: Sequence[Target]) -> None:
+def _require_reachable(system: System, targets: Sequence[Target]) -> None:
     errors = []
     for target in targets:
         try:

@@ -1,4 +1,4 @@
-"""A client of one's own: ``tracekit record file.py:NAME``."""
+"""Loads a user's own client: ``tracekit record file.py:NAME``."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from tracekit.record.workloads import WORKLOADS
 
 
 def load(text: str) -> System:
-    """The system whose clients are ``NAME(endpoint)``, with the workloads that the class has methods for.
+    """Builds a system whose clients are ``NAME(endpoint)``, with the workloads that the class has methods for.
 
-    The file is run, as Python runs any program.
+    The file is executed like any Python program.
 
     Raises
     ------
@@ -31,8 +31,8 @@ def load(text: str) -> System:
     client = defined.get(name)
     if not isinstance(client, type):
         classes = [n for n, c in defined.items() if isinstance(c, type) and c.__module__ == defined["__name__"]]
-        found = f"the file has no class {name}" if name else "no class is named"
-        raise _unusable(text, found, listed([f"{file}:{one}" for one in classes or ["NAME"]], "or"))
+        problem = f"the file has no class {name}" if name else "no class is named"
+        raise _unusable(text, problem, listed([f"{file}:{one}" for one in classes or ["NAME"]], "or"))
     workloads = {n: w for n, w in WORKLOADS.items() if all(hasattr(client, method) for method in w.methods)}
     if not workloads:
         needs = "\n".join(f"{listed(w.methods)} for --workload {n}" for n, w in WORKLOADS.items())

@@ -1,4 +1,4 @@
-"""All workloads on a store that has versions and a conditional write, by optimistic concurrency control."""
+"""Implements all workloads by optimistic concurrency control, for stores with versions and a conditional write."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 from tracekit.record.clients import Rejected, describe_error
 
 ATTEMPTS = 20
-"""Conflicts in a row after which a call fails."""
+"""A call fails after this many consecutive conflicts."""
 
 
 class VersionedClient(ABC):
@@ -19,11 +19,11 @@ class VersionedClient(ABC):
 
     @abstractmethod
     def get(self, key: str) -> tuple[Any, int]:
-        """The value (None if there is none) and its version."""
+        """Returns the value (None if there is none) and its version."""
 
     @abstractmethod
     def put_if(self, key: str, value: Any, version: int) -> bool:
-        """Writes if the key still has this version; returns whether it had."""
+        """Writes if the key still has this version, and returns whether it did."""
 
     def read(self, key: str) -> Any:
         return self.get(key)[0]
@@ -50,7 +50,7 @@ class VersionedClient(ABC):
         return self.cas(key, token, None)
 
     def _update(self, key: str, change: Callable[[Any], Any]) -> Any:
-        """Changes a value atomically; returns what it was before."""
+        """Changes a value atomically, and returns the previous value."""
         for _ in range(ATTEMPTS):
             try:
                 before, version = self.get(key)

@@ -1,4 +1,4 @@
-"""Workloads: which calls each client makes. No value is written twice, so every read names the write that it saw."""
+"""Workloads: the calls that each client makes. No value is written twice, so every read identifies its write."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ CONDITIONAL = frozenset({"cas", "acquire", "release"})
 """Calls that return whether they succeeded."""
 
 LIST_LENGTH = 30
-"""Appends to each key, on average, before fresh keys are used. Reads of ever longer lists would take O(n²) space."""
+"""Average appends per key before fresh keys are used. Reading ever longer lists would take O(n²) space."""
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """How a call ended: it happened (ok), it did not (fail), or nobody knows (info)."""
+    """How a call ended: it happened (ok), it did not (fail), or that is unknown (info)."""
 
     kind: Literal["ok", "fail", "info"]
     value: Any = None
@@ -27,19 +27,19 @@ class Outcome:
 
 
 class Request(Protocol):
-    """What becomes one operation of the history."""
+    """A request that becomes one operation of the history."""
 
     value: Any
 
     def make(self, client: Any, prefix: str) -> Outcome:
-        """Asks the client. prefix: for keys, if they are stored among other people's."""
+        """Executes the request. `prefix` is prepended to keys, if they share a namespace with other data."""
 
     def columns(self, value: Any) -> dict[str, Any]:
         """The columns of an event, given the value of the request or of its outcome."""
 
 
 class Call:
-    """``client.method(key, *arguments)``, with the `f` and `value` that the history has for it."""
+    """The call ``client.method(key, *arguments)``, with the `f` and `value` that the history records for it."""
 
     def __init__(self, method: str, key: str, *arguments: Any) -> None:
         self.method, self.key, self.arguments = method, key, arguments
@@ -50,13 +50,13 @@ class Call:
         return {"f": self.f, "key": self.key, "value": None if value is None else json_text(value)}
 
     def make(self, client: Any, prefix: str) -> Outcome:
-        """Raises TypeError if the meaning of the answer is unclear."""
-        answer = getattr(client, self.method)(prefix + self.key, *self.arguments)
+        """Makes the call. Raises TypeError if a conditional call does not return a bool."""
+        result = getattr(client, self.method)(prefix + self.key, *self.arguments)
         if self.f not in CONDITIONAL:
-            return Outcome("ok", self.value if self.arguments else answer)
-        if not isinstance(answer, bool):
-            raise TypeError(f"{self.method} must return True or False, not {type(answer).__name__}")
-        return Outcome("ok" if answer else "fail", self.value)
+            return Outcome("ok", self.value if self.arguments else result)
+        if not isinstance(result, bool):
+            raise TypeError(f"{self.method} must return True or False, not {type(result).__name__}")
+        return Outcome("ok" if result else "fail", self.value)
 
 
 class Supply:
@@ -74,22 +74,22 @@ class Supply:
         return self.last // (LIST_LENGTH * self.keys)
 
     def key(self, generation: int = 0) -> str:
-        """Any key. Generations have no keys in common."""
+        """A random key of this generation. Generations have no keys in common."""
         return f"k{generation * self.keys + self.random.randint(1, self.keys)}"
 
     def value(self) -> int:
-        """A number that nobody got before."""
+        """A number that has not been handed out before."""
         self.last = value = next(self._values)
         return value
 
 
 Script = Generator[Request, Outcome, None]
-"""Yields the calls of one client, without end, and is sent the outcome of each."""
+"""Yields one client's calls forever, and is sent the outcome of each."""
 
 
 @dataclass(frozen=True)
 class Workload:
-    """model: what judges the history. methods: what a client needs. script: called once for each client."""
+    """model: the model that the history is checked against. methods: what a client needs. script: one per client."""
 
     model: str
     methods: tuple[str, ...]
@@ -120,9 +120,9 @@ def _append(supply: Supply) -> Script:
 
 
 def _lock(supply: Supply) -> Script:
-    # An unanswered acquire may succeed at any later time. Unless its client keeps releasing, the lock is stuck.
+    # An acquire without a response may succeed at any later time. Unless its client keeps releasing, the lock is stuck.
     # Each acquire has its own token, so that a late release cannot end a later hold.
-    unanswered: list[tuple[str, int]] = []
+    indeterminate: list[tuple[str, int]] = []
     while True:
         hold = supply.key(), supply.value()
         acquired = yield Call("acquire", *hold)
@@ -130,17 +130,17 @@ def _lock(supply: Supply) -> Script:
             while (yield Call("release", *hold)).error:
                 pass
         elif acquired.kind == "info":
-            unanswered.append(hold)
-        elif unanswered:
-            hold = unanswered.pop(0)
+            indeterminate.append(hold)
+        elif indeterminate:
+            hold = indeterminate.pop(0)
             if (yield Call("release", *hold)).kind != "ok":
-                unanswered.append(hold)
+                indeterminate.append(hold)
 
 
 def _queue(supply: Supply) -> Script:
     while True:
         yield Call("enqueue", supply.key(), supply.value())
-        for _ in range(supply.random.randint(1, 2)):  # more takers than elements: queues stay short
+        for _ in range(supply.random.randint(1, 2)):  # more dequeues than enqueues keep the queues short
             yield Call("dequeue", supply.key())
 
 

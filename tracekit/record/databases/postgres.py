@@ -1,4 +1,4 @@
-"""One PostgreSQL server with a new data folder."""
+"""A single PostgreSQL server with a fresh data folder."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ SETTINGS = {
     "listen_addresses": LOOPBACK,
     "unix_socket_directories": "",
     "dynamic_shared_memory_type": "mmap",  # in the data folder, so that a crash leaves nothing in /dev/shm
-    "deadlock_timeout": "20ms",  # the workloads deadlock often; by default, each time would cost a second
-    "fsync": "off",  # it guards against a crash of the machine, which no fault here causes
-    "log_min_messages": "fatal",  # not every aborted transaction
+    "deadlock_timeout": "20ms",  # the workloads deadlock often, and the default would cost a second each time
+    "fsync": "off",  # it only guards against a machine crash, which no fault here causes
+    "log_min_messages": "fatal",  # do not log every aborted transaction
 }
 
 
 def programs() -> Path:
-    """The folder of the server on the PATH, else of Debian's newest. Raises TracekitError TK501."""
+    """The folder of the server on the PATH, or else of Debian's newest. Raises TracekitError TK501."""
     installed = sorted(DEBIAN.glob("[1-9][0-9]/bin/postgres"))
     if installed and not shutil.which("postgres"):
         return installed[-1].parent
@@ -31,7 +31,7 @@ def programs() -> Path:
 
 
 class PostgresCluster(Cluster):
-    """The server n1, with room for so many clients."""
+    """The server n1, with enough connections for the given number of clients."""
 
     refuses_root = True
     # Immediate shutdown: no checkpoint, so a restart recovers as from a crash. SIGKILL would orphan the backends.
@@ -44,7 +44,7 @@ class PostgresCluster(Cluster):
 
     @property
     def url(self) -> str:
-        """Where clients connect."""
+        """The URL that clients connect to."""
         return f"postgresql://tracekit:{self._password}@{self.endpoint('n1')}/postgres?sslmode=disable"
 
     def prepare(self) -> None:
@@ -66,6 +66,6 @@ class PostgresCluster(Cluster):
         return [str(programs() / "postgres"), "-D", "data", *(f"--{name}={value}" for name, value in settings.items())]
 
     def role(self, node: str) -> str | None:
-        # As pg_ctl does: the first line of this file is the server's process id, the last its state.
+        # As in pg_ctl: the file's first line is the server's process id, and its last line is the state.
         lines = (self.folder / node / "data/postmaster.pid").read_text().split()
         return "leader" if lines[:1] + lines[-1:] == [str(self.processes[node].pid), "ready"] else None

@@ -1,4 +1,4 @@
-"""One recording of a database from start to end."""
+"""Runs one recording of a database from start to finish."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def record(
 
 @contextmanager
 def new_sqlite() -> Iterator[str]:
-    """The URL of a temporary database. It has a write-ahead log, so that readers run beside the writer."""
+    """Yields the URL of a temporary database. It uses a write-ahead log, so readers do not block the writer."""
     with (
         tempfile.TemporaryDirectory(prefix="tracekit-") as folder,
         closing(sqlite3.connect(f"{folder}/db")) as connection,

@@ -1,4 +1,4 @@
-"""Registers and lists in one table. SQLAlchemy finds the DB-API driver for a URL, and speaks its dialect."""
+"""Stores registers and lists in one table. SQLAlchemy chooses the DB-API driver and the SQL dialect from the URL."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ CONFLICTS = ("40001", "40P01")
 
 
 def parse(text: str) -> sa.URL:
-    """A URL whose driver is installed. Raises TracekitError TK500 or TK501, which never quote it."""
+    """Parses a URL and checks its driver. Raises TracekitError TK500 or TK501, without quoting the URL."""
     try:
         url = sa.make_url(text)
         if url.drivername in ("postgres", "postgresql"):
@@ -43,7 +43,7 @@ def parse(text: str) -> sa.URL:
 
 
 class Database:
-    """A table with a fresh name, and clients whose transactions run at one of `LEVELS`."""
+    """A table with a unique name, and clients whose transactions run at one of `LEVELS`."""
 
     def __init__(self, url: str, level: str) -> None:
         self._url = parse(url)
@@ -52,7 +52,7 @@ class Database:
         self.table = sa.Table(f"tracekit_{secrets.token_hex(4)}", sa.MetaData(), *columns)
 
     def connect(self, timeout: float) -> SqlClient:
-        """A client with a connection of its own. timeout: seconds; DB-API has no standard way to set it."""
+        """Opens a client with its own connection. DB-API has no standard way to set the timeout (in seconds)."""
         dialect, arguments = self._url.get_backend_name(), {}
         if dialect == "sqlite":
             arguments = {"timeout": timeout}
@@ -70,23 +70,25 @@ class Database:
 
     def create(self) -> None:
         """Creates the table. Raises TracekitError TK506."""
-        self._define(sa.schema.CreateTable(self.table), "created", "check the URL, the user's rights and --isolation")
+        self._execute_ddl(
+            sa.schema.CreateTable(self.table), "created", "check the URL, the user's rights and --isolation"
+        )
 
     def drop(self) -> None:
         """Drops the table. Raises TracekitError TK506."""
-        self._define(sa.schema.DropTable(self.table), "dropped", f"run DROP TABLE {self.table.name} yourself")
+        self._execute_ddl(sa.schema.DropTable(self.table), "dropped", f"run DROP TABLE {self.table.name} yourself")
 
-    def _define(self, statement: sa.Executable, done: str, advice: str) -> None:
+    def _execute_ddl(self, statement: sa.Executable, done: str, advice: str) -> None:
         try:
             with closing(self.connect(SETUP_TIMEOUT)) as client, client.transaction() as connection:
                 connection.execute(statement)
-        except Exception as error:  # drivers raise what they like for a URL's options
+        except Exception as error:  # drivers raise arbitrary exceptions for bad URL options
             summary = f"the table for the recording could not be {done}"
             raise TracekitError("TK506", summary, found=describe_error(_original(error)), help=advice) from None
 
 
 class SqlClient:
-    """Plain SELECT, UPDATE and INSERT by primary key: no locking reads, and no retries."""
+    """Uses plain SELECT, UPDATE and INSERT by primary key, without locking reads or retries."""
 
     def __init__(self, connection: sa.Connection, table: sa.Table) -> None:
         self._connection, self._table = connection, table
@@ -96,7 +98,7 @@ class SqlClient:
         """Commits after the block. Raises Rejected only if COMMIT was never sent, or was refused for a conflict."""
         try:
             if self._connection.dialect.name == "sqlite":
-                self._connection.exec_driver_sql("BEGIN")  # its driver would begin only at the first write
+                self._connection.exec_driver_sql("BEGIN")  # the driver would wait for the first write
             yield self._connection
         except sa.exc.DBAPIError as error:
             raise self._roll_back(error) from None

@@ -1,4 +1,4 @@
-"""Workloads of transactions, after Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same names."""
+"""Transactional workloads, after Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same names."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from tracekit.history.canonical import json_text
 from tracekit.record.workloads import Call, Outcome, Script, Supply, Workload
 
-MOST_STEPS = 4
+MAX_STEPS = 4
 OPENING_BALANCE = 100
 
 
@@ -20,7 +20,7 @@ class Step(NamedTuple):
     value: Any = None
 
     def make(self, client: Any) -> Step:
-        """Runs the step; returns it with what it has read."""
+        """Runs the step and returns it, with the value if it is a read."""
         if self.value is None:
             return self._replace(value=getattr(client, self.method)(self.key))
         getattr(client, self.method)(self.key, self.value)
@@ -28,7 +28,7 @@ class Step(NamedTuple):
 
 
 class Transaction:
-    """Steps between BEGIN and COMMIT."""
+    """A sequence of steps between BEGIN and COMMIT."""
 
     def __init__(self, *steps: Step) -> None:
         self.value = steps
@@ -57,7 +57,7 @@ class Transfer(Call):
 
 
 class Audit(Call):
-    """Reads all balances, each by a statement of its own."""
+    """Reads all balances, with one statement per account."""
 
     def __init__(self, *accounts: str) -> None:
         super().__init__("read", "bank")
@@ -69,12 +69,12 @@ class Audit(Call):
 
 
 def _balances(client: Any, *accounts: str) -> dict[str, int]:
-    return {name: OPENING_BALANCE if (found := client.read(name)) is None else found for name in accounts}
+    return {name: OPENING_BALANCE if (balance := client.read(name)) is None else balance for name in accounts}
 
 
 def _mixed(read: str, write: str, supply: Supply) -> Script:
     while True:
-        keys = [supply.key(supply.generation) for _ in range(supply.random.randint(1, MOST_STEPS))]
+        keys = [supply.key(supply.generation) for _ in range(supply.random.randint(1, MAX_STEPS))]
         steps = [Step(read, key) if supply.random.random() < 0.5 else Step(write, key, supply.value()) for key in keys]
         yield Transaction(*steps)
 

@@ -1,7 +1,7 @@
-"""Demonstrations: real servers, broken in a fixed sequence of steps. docs/stories/ tells each of them.
+"""Demos that break real servers in a fixed sequence of steps. docs/stories/ describes each of them.
 
-Each has ``run(folder, say)``, which writes its recordings into the folder and returns their `Analysis`. Every step
-waits for a condition, never for a time, so the verdicts are the same on any machine.
+Each module has ``run(folder, say)``, which writes its recordings to the folder and returns a list of `Analysis`. Every
+step waits for a condition instead of a fixed time, so the verdicts are the same on any machine.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ NAMES = ("etcd", "redis", "zookeeper", "pysyncobj", "postgres")
 
 @dataclass(frozen=True)
 class Analysis:
-    """One call of ``tracekit analyze``: the name of its report, its arguments, and the verdict that the story has."""
+    """One call of ``tracekit analyze``: the name of its report, its arguments, and the expected verdict."""
 
     name: str
     arguments: Sequence[str | Path]

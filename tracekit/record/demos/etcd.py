@@ -22,14 +22,14 @@ TIMEOUT = 1.0
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
-    """Leaves the server logs, the write-ahead logs and the history in the folder."""
+    """Writes the server logs, the write-ahead logs and the history to the folder."""
     workload = SYSTEM.workloads["cas"]
     history = History(Run(system=SYSTEM.name, n=3, model=workload.model))
     say(f"starting 3 etcd servers and {CLIENTS} clients")
     with EtcdCluster(3) as cluster:
         targets = [Target(cluster.endpoint(node), TIMEOUT) for node in cluster.nodes]
         with running(sessions(SYSTEM, targets, history, CLIENTS), workload, keys=3, rate=100, grace=2 * TIMEOUT):
-            _break(Nemesis(cluster, history, say))
+            _inject_faults(Nemesis(cluster, history, say))
         for node in cluster.nodes:
             cluster.kill(node)
         files = [path for node in cluster.nodes for path in _keep_logs(cluster, node, folder)]
@@ -37,7 +37,7 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     return [Analysis("failover", ["--join", *files, folder / "history.parquet"], violated=False)]
 
 
-def _break(nemesis: Nemesis) -> None:
+def _inject_faults(nemesis: Nemesis) -> None:
     cluster, outcomes = nemesis.cluster, nemesis.history.outcomes
 
     def wait_for_more(kind: str, number: int) -> None:
@@ -60,7 +60,7 @@ def _break(nemesis: Nemesis) -> None:
 
 
 def _keep_logs(cluster: EtcdCluster, node: str, folder: Path) -> list[Path]:
-    """Copies a node's log and write-ahead log. A segment has 64 MB, nearly all zeros, so it is compressed."""
+    """Copies a node's log and write-ahead log. Segments are 64 MB of mostly zeros, so they are compressed."""
     (folder / node).mkdir(exist_ok=True)
     for segment in (cluster.folder / node).rglob("*.wal"):
         with segment.open("rb") as source, gzip.open(folder / node / f"{segment.name}.gz", "wb", 1) as copy:

@@ -1,4 +1,4 @@
-"""What PostgreSQL's levels allow: a lost update at read committed, write skew at repeatable read, none above."""
+"""PostgreSQL allows a lost update at read committed and write skew at repeatable read, but neither one level up."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.record.clients import require
-from tracekit.record.cluster import PATIENCE
+from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims
 from tracekit.record.databases.postgres import PostgresCluster
 from tracekit.record.databases.workloads import Step, Transaction
@@ -29,7 +29,7 @@ RACES = {
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
-    """Each race at the strongest level that allows it, and at the next one."""
+    """Runs each race at the strongest level that allows it, and at the next stronger one."""
     require("sqlalchemy")
     say("starting PostgreSQL")
     analyses = []
@@ -50,7 +50,7 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
 
 
 class Overtaken(Transaction):
-    """Calls `meanwhile` before its last step. One thread runs both transactions, so no scheduler has a say."""
+    """Calls `meanwhile` before its last step. One thread runs both transactions, so the order is deterministic."""
 
     def __init__(self, *steps: Step, meanwhile: Callable[[], object]) -> None:
         super().__init__(*steps)
@@ -70,7 +70,7 @@ def race(url: str, level: str, name: str, say: Callable[[str], None]) -> Trace:
     dialect, database = parse(url).get_backend_name(), Database(url, level)
     database.create()
     history = History(Run(system=dialect, model=MODEL, claims=claims(dialect, level, MODEL)))
-    c1, c2 = (Session(client, history, partial(database.connect, PATIENCE)) for client in ("c1", "c2"))
+    c1, c2 = (Session(client, history, partial(database.connect, WAIT_LIMIT_S)) for client in ("c1", "c2"))
     slow, fast = RACES[name]
     with closing(c1), closing(c2):
         c1.perform(Transaction(Step("write", "x", 1), Step("write", "y", 1)))

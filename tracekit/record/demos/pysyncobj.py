@@ -1,4 +1,4 @@
-"""A follower of PySyncObj 0.3.10 copies its leader's commit index even if that is lower. Later releases do not."""
+"""In PySyncObj 0.3.10, a follower copies its leader's commit index even if it is lower. Later releases fix this."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ BROKEN, FIXED = "0.3.10", "0.3.17"
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
-    """The same steps with both releases."""
+    """Runs the same steps with both releases."""
     analyses = []
     for version in (BROKEN, FIXED):
         library, path = release(version, say), folder / f"{version}.parquet"
@@ -50,14 +50,14 @@ def _change_leader_after_commit(cluster: SyncObjCluster, say: Callable[[str], No
 
 
 class SyncObjCluster(Cluster):
-    """Three processes of `pysyncobj_node`, with the release in the folder `library`."""
+    """Three `pysyncobj_node` processes, which use the release in the folder `library`."""
 
     def __init__(self, library: Path) -> None:
         super().__init__(3)
         self._library = library
 
     def prepare(self) -> None:
-        """No proxies: this bug needs no fault of the network."""
+        """Sets up no proxies, because this bug needs no network fault."""
 
     def command(self, node: str) -> list[str]:
         members = [f"{member}={LOOPBACK}:{self.port(member, 'peer')}" for member in self.nodes]
@@ -65,14 +65,14 @@ class SyncObjCluster(Cluster):
         return [sys.executable, "-m", f"{__package__}.pysyncobj_node", *arguments]
 
     def role(self, node: str) -> str | None:
-        states = {member: self.step(member) for member in self.nodes}  # it takes two to connect
+        states = {member: self.step(member) for member in self.nodes}  # both ends must step to connect
         return states[node]["raft.role"] if states[node]["peers"] == len(self.nodes) - 1 else None
 
     def _remote(self, node: str) -> ServerProxy:
         return ServerProxy(f"http://{self.endpoint(node)}")
 
     def step(self, node: str) -> Any:
-        """`Node.step`."""
+        """Calls `Node.step` on a node."""
         return self._remote(node).step()
 
     def finish(self, node: str) -> Trace:
@@ -81,14 +81,14 @@ class SyncObjCluster(Cluster):
         return read_trace(self.folder / node / f"{node}.jsonl")
 
     def fire(self, node: str, timer: str) -> None:
-        """Lets a timer expire, and waits until every message that follows from it has been handled."""
+        """Fires a timer, and waits until every resulting message has been handled."""
         self._remote(node).fire(timer)
-        # Nodes work only in steps, so their counts are a consistent snapshot.
+        # Nodes only work during a step, so their counts form a consistent snapshot.
         self.wait_for("all messages", lambda: not sum(s["sent"] - s["received"] for s in map(self.step, self.nodes)))
 
 
 def release(version: str, say: Callable[[str], None]) -> Path:
-    """The folder of a release in the user's cache, fetched by pip the first time: no environment can hold two.
+    """The cached folder of a release, which pip fetches on first use. One environment cannot hold two releases.
 
     Raises TracekitError TK501 if pip fails.
     """
@@ -100,12 +100,12 @@ def release(version: str, say: Callable[[str], None]) -> Path:
     cache.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache) as partial:
         install = ["pip", "install", "--no-deps", f"pysyncobj=={version}", "--target"]
-        done = subprocess.run([sys.executable, "-m", *install, f"{partial}/new"], capture_output=True, text=True)
-        if done.returncode:
+        pip = subprocess.run([sys.executable, "-m", *install, f"{partial}/new"], capture_output=True, text=True)
+        if pip.returncode:
             raise TracekitError(
                 "TK501",
                 f"PySyncObj {version} could not be fetched",
-                found="\n".join(done.stderr.splitlines()[-3:]),
+                found="\n".join(pip.stderr.splitlines()[-3:]),
                 help=f"{' '.join(install)} {folder}",
             )
         with suppress(OSError):  # another run was faster

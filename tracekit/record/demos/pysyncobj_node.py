@@ -1,6 +1,7 @@
-"""One PySyncObj server as a program: the unchanged library over TCP, with a `Recorder` in its transport.
+"""Runs one PySyncObj server: the unmodified library over TCP, with a `Recorder` in its transport.
 
-Its election and heartbeat timers fire only on request (XML-RPC). Raft must be safe whenever they fire.
+Its election and heartbeat timers fire only on request (XML-RPC). Raft must be safe no matter when they fire.
+
 Arguments: the library's folder, the node's name, its control port, and ``name=host:port`` for each node.
 """
 
@@ -26,7 +27,7 @@ MESSAGES = {
 
 
 class Node:
-    """The library has no hooks for its state, so this reads its private attributes."""
+    """One instrumented server. The library has no hooks for its state, so this reads its private attributes."""
 
     def __init__(self, name: str, addresses: dict[str, str]) -> None:
         from pysyncobj import SyncObj, SyncObjConf
@@ -53,13 +54,13 @@ class Node:
         self._record_change("raft.init")
 
     def fire(self, timer: str) -> dict[str, Any]:
-        """Lets the timer ``election`` or ``heartbeat`` expire."""
+        """Fires the ``election`` or ``heartbeat`` timer."""
         deadline = {"election": "raftElectionDeadline", "heartbeat": "newAppendEntriesTime"}[timer]
         setattr(self._raft, f"_SyncObj__{deadline}", 0)
         return self.step()
 
     def step(self) -> dict[str, Any]:
-        """Lets the library work; returns its state, and the numbers of its peers and messages."""
+        """Runs one tick of the library. Returns its state, and its counts of peers and messages."""
         self._raft.doTick(0)
         self._record_change()
         return {**self._state(), **self._messages, "peers": len(self._private("connectedNodes"))}

@@ -1,4 +1,4 @@
-"""Redis acknowledges before it replicates. So a failover loses a write, and grants a lock twice."""
+"""Redis acknowledges writes before replicating them, so a failover loses a write and grants a lock twice."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tracekit.record.systems.redis import SYSTEM, RedisCluster
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
-    """The same failover twice: under a register, and under a lock."""
+    """Runs the same failover twice: once with a register, and once with a lock."""
     require(SYSTEM.library)
     analyses = []
     for name, workload, script in (("lost-write", "register", _lose_write), ("lock-twice", "lock", _lock_twice)):

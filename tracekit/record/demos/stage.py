@@ -1,4 +1,4 @@
-"""Clients that make single calls, in the order of a script."""
+"""Scripted clients that make one call at a time."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.record.clients import Target
-from tracekit.record.cluster import PATIENCE, Cluster
+from tracekit.record.cluster import WAIT_LIMIT_S, Cluster
 from tracekit.record.history import History, Session
 from tracekit.record.nemesis import Nemesis
 from tracekit.record.systems import System
@@ -19,7 +19,7 @@ from tracekit.trace.run import Run
 
 
 class Stage(ExitStack):
-    """One history on a running cluster. At the end of the `with` block, it is written to `path`."""
+    """Records one history on a running cluster, and writes it to `path` at the end of the `with` block."""
 
     def __init__(self, system: System, cluster: Cluster, workload: str, path: Path, say: Callable[[str], None]) -> None:
         super().__init__()
@@ -29,14 +29,14 @@ class Stage(ExitStack):
         self.callback(lambda: write_parquet(self._history.trace(), path))
 
     def client(self, name: str, node: str, **options: str) -> Callable[..., Any]:
-        """Gives ``call(method, key, *arguments)``, which asks this node and returns the value of the outcome."""
-        target = Target(self._cluster.endpoint(node), PATIENCE, options)
+        """Returns ``call(method, key, *arguments)``, which calls this node and returns the outcome's value."""
+        target = Target(self._cluster.endpoint(node), WAIT_LIMIT_S, options)
         session = self.enter_context(closing(Session(name, self._history, partial(self._system.connect, target))))
 
         def call(method: str, key: str, *arguments: Any) -> Any:
             outcome = session.perform(Call(method, key, *arguments))
-            answer = outcome.error or (outcome.kind if arguments else outcome.value)
-            self._say(f"{name} at {node}: {' '.join(map(str, (method, key, *arguments)))} -> {answer}")
+            result = outcome.error or (outcome.kind if arguments else outcome.value)
+            self._say(f"{name} at {node}: {' '.join(map(str, (method, key, *arguments)))} -> {result}")
             return outcome.value
 
         return call

@@ -1,4 +1,4 @@
-"""A ZooKeeper follower answers reads from its own copy. If it lags, they are stale, unless the client calls sync."""
+"""A ZooKeeper follower serves reads from its own replica. If it lags they are stale, unless the client syncs."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tracekit.record.clients import require
-from tracekit.record.cluster import PATIENCE
+from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.demos import Analysis
 from tracekit.record.demos.stage import Stage
 from tracekit.record.systems.zookeeper import SYSTEM, ZooKeeperCluster
 
 
 def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
-    """The same calls twice: without sync, and with it."""
+    """Makes the same calls twice: without sync, and with it."""
     require(SYSTEM.library)
     stale, synced = folder / "stale-read.parquet", folder / "with-sync.parquet"
     say("starting 3 ZooKeeper servers")
-    with ZooKeeperCluster(3, sync_limit=2 * PATIENCE) as cluster:
-        # A local read never waits for the delay, so that can be longer than any hiccup of this machine.
-        for path, reads, delay in ((stale, "local", PATIENCE), (synced, "sync", 0.3)):
+    with ZooKeeperCluster(3, sync_limit=2 * WAIT_LIMIT_S) as cluster:
+        # A local read never waits for the delay, so the delay can be longer than any hiccup of this machine.
+        for path, reads, delay in ((stale, "local", WAIT_LIMIT_S), (synced, "sync", 0.3)):
             say(f"{cluster.leader()} leads; reads {'with' if reads == 'sync' else 'without'} sync")
             with Stage(SYSTEM, cluster, "register", path, say) as stage:
                 _read_behind_delay(cluster, stage, reads, delay)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Option:
-    """An option of one system, which its clients find in `Target.options`. The first choice is the default."""
+    """A system-specific option, which clients read from `Target.options`. The first choice is the default."""
 
     name: str
     choices: tuple[str, ...]
@@ -28,10 +28,10 @@ class System:
 
     Attributes
     ----------
-    connect: makes a client (`tracekit.record.clients`). It changes no data, so if it raises, the call has failed.
-    cluster: makes so many servers; None if tracekit cannot start them.
-    workloads: by name; the first is the default.
-    library: the module of the extra `record` that clients need.
+    connect: creates a client (`tracekit.record.clients`). It changes no data, so if it raises, the call has failed.
+    cluster: creates a cluster of the given size. None if tracekit cannot start the system.
+    workloads: the workloads by name. The first is the default.
+    library: the module from the `record` extra that clients need.
     """
 
     name: str

@@ -21,7 +21,7 @@ CALLER = re.compile(rb"\r\nX-PeerURLs: ([!-~]+)\r\n", re.IGNORECASE)
 
 
 class EtcdClient(VersionedClient):
-    """The version of a key is its `mod_revision`, 0 if it does not exist."""
+    """A client whose version of a key is the `mod_revision`, or 0 if the key does not exist."""
 
     def __init__(self, target: Target) -> None:
         connection = HTTPSConnection if target.endpoint.startswith("https:") else HTTPConnection
@@ -30,29 +30,29 @@ class EtcdClient(VersionedClient):
         self._connection.connect()
 
     def post(self, path: str, request: dict[str, Any]) -> Any:
-        """The answer to a request. Raises OSError, never Rejected: etcd may yet commit what it has given up on."""
+        """Sends a request. Raises OSError and never Rejected, because etcd may still commit after a timeout."""
         try:
             self._connection.request("POST", f"/v3/{path}", json.dumps(request).encode())
             response = self._connection.getresponse()
-            answer = json.load(response)
+            body = json.load(response)
         except (HTTPException, ValueError) as error:
             raise OSError(f"no answer from an etcd gateway ({error})") from None
         if response.status != 200:
-            raise OSError(answer.get("message", response.reason))
-        self.revision = int(answer["header"]["revision"])
-        return answer
+            raise OSError(body.get("message", response.reason))
+        self.revision = int(body["header"]["revision"])
+        return body
 
     def get(self, key: str) -> tuple[Any, int]:
-        found = self.post("kv/range", {"key": _encode(key), "serializable": self._local}).get("kvs")
-        return (json.loads(b64decode(found[0]["value"])), int(found[0]["mod_revision"])) if found else (None, 0)
+        entries = self.post("kv/range", {"key": _encode(key), "serializable": self._local}).get("kvs")
+        return (json.loads(b64decode(entries[0]["value"])), int(entries[0]["mod_revision"])) if entries else (None, 0)
 
     def write(self, key: str, value: int) -> None:
         self.post("kv/put", _put(key, value))
 
     def put_if(self, key: str, value: Any, version: int) -> bool:
         unchanged = {"key": _encode(key), "target": "MOD", "result": "EQUAL", "mod_revision": version}
-        answer = self.post("kv/txn", {"compare": [unchanged], "success": [{"request_put": _put(key, value)}]})
-        return bool(answer.get("succeeded"))
+        body = self.post("kv/txn", {"compare": [unchanged], "success": [{"request_put": _put(key, value)}]})
+        return bool(body.get("succeeded"))
 
     def close(self) -> None:
         self._connection.close()
@@ -67,7 +67,7 @@ def _put(key: str, value: Any) -> dict[str, str]:
 
 
 class EtcdCluster(Cluster):
-    """Members with etcd's default timeouts, and debug logs as JSON."""
+    """Runs members with etcd's default timeouts, and with debug logs in JSON."""
 
     def prepare(self) -> None:
         members = {self._peer_url(node).encode(): node for node in self.nodes}

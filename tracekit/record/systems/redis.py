@@ -7,7 +7,7 @@ from contextlib import closing, suppress
 from typing import Any
 
 from tracekit.record.clients import Rejected, Target
-from tracekit.record.cluster import PATIENCE, Cluster, program
+from tracekit.record.cluster import WAIT_LIMIT_S, Cluster, program
 from tracekit.record.network import LOOPBACK
 from tracekit.record.systems import System
 
@@ -16,7 +16,7 @@ RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL'
 
 
 class Connection:
-    """A bare connection. The usual client repeats a command after a timeout, so it could take effect twice."""
+    """A bare connection. The usual client retries a command after a timeout, so it could take effect twice."""
 
     def __init__(self, endpoint: str, timeout: float) -> None:
         from redis import ConnectionPool
@@ -26,7 +26,7 @@ class Connection:
         self._connection = ConnectionPool.from_url(url, decode_responses=True, protocol=2, **timeouts).make_connection()
 
     def __call__(self, *command: object) -> Any:
-        """The answer to a command. Raises Rejected if the server refuses it, else OSError."""
+        """Runs a command. Raises Rejected if the server refuses it, and OSError for any other failure."""
         from redis import exceptions
 
         try:
@@ -44,7 +44,7 @@ class Connection:
 
 
 def connect(target: Target) -> RedisClient:
-    """A client of the first endpoint that says that it is a primary."""
+    """Connects to the first endpoint that reports being a primary."""
     reason = "only replicas answer"
     for endpoint in dict.fromkeys([target.endpoint, *target.endpoints]):
         client = RedisClient(endpoint, target.timeout)
@@ -58,7 +58,7 @@ def connect(target: Target) -> RedisClient:
 
 
 class RedisClient(Connection):
-    """One command for each call."""
+    """Implements each call as one command."""
 
     def read(self, key: str) -> int | None:
         return _number(self("GET", key))
@@ -92,7 +92,7 @@ def _number(text: str | None) -> int | None:
 
 
 class RedisCluster(Cluster):
-    """Redis elects nobody. This class fails over with the commands that Sentinel would send."""
+    """Redis has no elections, so this class fails over with the commands that Sentinel would send."""
 
     primary = "n1"
 
@@ -109,31 +109,33 @@ class RedisCluster(Cluster):
         ]
 
     def ask(self, node: str, *command: object) -> Any:
-        """The answer to a command that is not recorded; None if the node does not serve."""
-        with suppress(OSError, Rejected), closing(Connection(self.endpoint(node), PATIENCE)) as connection:
+        """Runs a command without recording it. Returns None if the node is not serving."""
+        with suppress(OSError, Rejected), closing(Connection(self.endpoint(node), WAIT_LIMIT_S)) as connection:
             return connection(*command)
         return None
 
     def role(self, node: str) -> str | None:
-        answer = self.ask(node, "ROLE") or ()
-        return "leader" if "master" in answer else "follower" if "connected" in answer else None
+        response = self.ask(node, "ROLE") or ()
+        return "leader" if "master" in response else "follower" if "connected" in response else None
 
     def fail_over(self, lost: str) -> str | None:
         replicas = self.others(lost)
         if lost != self.primary or not replicas:
             return None
-        self.primary = max(replicas, key=lambda node: self._insist(node, "ROLE")[-1])  # the replication offset
-        self._insist(self.primary, "REPLICAOF", "NO", "ONE")
+        self.primary = max(
+            replicas, key=lambda node: self._ask_until_served(node, "ROLE")[-1]
+        )  # the replication offset
+        self._ask_until_served(self.primary, "REPLICAOF", "NO", "ONE")
         for node in replicas:
             self.rejoin(node)
         return self.primary
 
     def rejoin(self, node: str) -> None:
         if node != self.primary:
-            self._insist(node, "REPLICAOF", *self._primary_address(node))
-            self._insist(node, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "no")
+            self._ask_until_served(node, "REPLICAOF", *self._primary_address(node))
+            self._ask_until_served(node, "CLIENT", "KILL", "TYPE", "normal", "SKIPME", "no")
 
-    def _insist(self, node: str, *command: str) -> Any:
+    def _ask_until_served(self, node: str, *command: str) -> Any:
         return self.wait_for(f"{node} to answer {command[0]}", lambda: self.ask(node, *command))
 
     def _primary_address(self, node: str) -> tuple[str, str]:

@@ -22,15 +22,15 @@ from tracekit.record.systems import Option, System
 from tracekit.record.versioned import VersionedClient
 
 ABSENT = -1
-"""The version of a znode that does not exist. None is ever deleted, so no version is used twice."""
+"""The version of a znode that does not exist. Znodes are never deleted, so no version is reused."""
 TICK_MS = 200
 DEBIAN_JARS = Path("/usr/share/java")
 QUIET = logging.Logger(__name__, logging.CRITICAL)
-"""kazoo warns of every lost connection; the history has them already."""
+"""Silences kazoo's warnings about lost connections, which the history already records."""
 
 
 class ZooKeeperClient(VersionedClient):
-    """A session with one server; a znode for each key."""
+    """A session with one server. Each key is a znode."""
 
     def __init__(self, target: Target) -> None:
         from kazoo.client import KazooClient
@@ -80,7 +80,7 @@ class ZooKeeperClient(VersionedClient):
         return True
 
     def close(self) -> None:
-        """Ends the session in the background: that needs a quorum, and there may be none."""
+        """Ends the session in the background, because that needs a quorum and there may be none."""
 
         def end() -> None:
             with suppress(Exception):
@@ -94,7 +94,7 @@ class ZooKeeperClient(VersionedClient):
 
 
 def classpath() -> str:
-    """The jars of the release in ZOOKEEPER_HOME, else Debian's. Raises TracekitError TK501 if there are none."""
+    """The jars of the release in ZOOKEEPER_HOME, or else Debian's. Raises TracekitError TK501 if there are none."""
     if home := os.environ.get("ZOOKEEPER_HOME"):
         return str(Path(home).absolute() / "lib/*")
     if not (DEBIAN_JARS / "zookeeper.jar").exists():
@@ -108,7 +108,7 @@ def classpath() -> str:
 
 
 class ZooKeeperCluster(Cluster):
-    """An ensemble. sync_limit: seconds of silence after which leader and follower give each other up."""
+    """An ensemble. sync_limit: the seconds of silence after which leader and follower disconnect."""
 
     def __init__(self, size: int, sync_limit: float = 1.6) -> None:
         super().__init__(size)
@@ -131,9 +131,12 @@ class ZooKeeperCluster(Cluster):
         ]
 
     def role(self, node: str) -> str | None:
-        with socket.create_connection((LOOPBACK, self.port(node, "client")), 2) as server, server.makefile() as answer:
+        with (
+            socket.create_connection((LOOPBACK, self.port(node, "client")), 2) as server,
+            server.makefile() as response,
+        ):
             server.sendall(b"srvr")
-            mode = re.search(r"Mode: (\w+)", answer.read())
+            mode = re.search(r"Mode: (\w+)", response.read())
         return mode[1].replace("standalone", "leader") if mode else None
 
     def _configuration(self, node: str) -> str:
@@ -150,14 +153,14 @@ class ZooKeeperCluster(Cluster):
             "syncLimit": round(self._sync_limit * 1000 / TICK_MS),
         }
         for other in self.nodes:
-            way = (node,) if other == node else (node, other)
-            ports = f"{self.port(*way, 'quorum')}:{self.port(*way, 'election')}"
+            route = (node,) if other == node else (node, other)
+            ports = f"{self.port(*route, 'quorum')}:{self.port(*route, 'election')}"
             settings[f"server.{other.removeprefix('n')}"] = f"{LOOPBACK}:{ports}"
         return "".join(f"{name}={value}\n" for name, value in settings.items())
 
 
 def _redirect(direct: int, proxied: int, link: Link, data: bytes) -> bytes:
-    """A voter greets with the address at which to call it back. Left as it is, votes would bypass every partition."""
+    """Rewrites the callback address in a voter's greeting. Otherwise votes would bypass every partition."""
     old, new = (f"{LOOPBACK}:{port}".encode() for port in (direct, proxied))
     return data.replace(len(old).to_bytes(4) + old, len(new).to_bytes(4) + new)
 
