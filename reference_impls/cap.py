@@ -1,7 +1,7 @@
 """What stores give up while the network is partitioned: ``python -m reference_impls.cap``.
 
-Every protocol whose clients read and write runs under partitions and nothing else, and `theory.cap` measures what they
-got: unanswered requests, or stale reads. Exit code 0.
+Every protocol with reading and writing clients runs with partitions as its only fault. `theory.cap` then measures what
+the clients got: unanswered requests, or stale reads. The exit code is 0.
 """
 
 from __future__ import annotations
@@ -12,12 +12,12 @@ from collections import Counter
 from tracekit.analysis import analyze
 from tracekit.protocols import Protocol, Simulation, protocols
 
-CLIENTS = ("consistency.", "session.", "dht.")
-"""Claims about what clients see."""
+CLIENT_CLAIMS = ("consistency.", "session.", "dht.")
+"""The prefixes of claims about what clients see."""
 
 
-def measured(protocol: Protocol, seeds: int, operations: int) -> Counter[str]:
-    """Counts of all its runs together."""
+def measure(protocol: Protocol, seeds: int, operations: int) -> Counter[str]:
+    """Sums the counts over all runs of a protocol."""
     total: Counter[str] = Counter()
     for seed in range(seeds):
         simulation = Simulation(protocol.default_nodes, seed, faults=("partition",), operations=operations)
@@ -35,12 +35,12 @@ def main() -> None:
     arguments = parser.parse_args()
     print(f"{'':<16}{'partitions':>10}{'requests':>10}{'unanswered':>12}{'stale reads':>13}   gives up")
     for name, protocol in protocols().items():
-        if not any(claim.startswith(CLIENTS) for claim in protocol.claims):
+        if not any(claim.startswith(CLIENT_CLAIMS) for claim in protocol.claims):
             continue
-        found = measured(protocol, arguments.seeds, arguments.operations)
-        lost = [what for what, number in (("availability", found["unanswered"]), ("consistency", found["stale_reads"]))
+        sums = measure(protocol, arguments.seeds, arguments.operations)
+        lost = [what for what, number in (("availability", sums["unanswered"]), ("consistency", sums["stale_reads"]))
                 if number]  # fmt: skip
-        counts = f"{found['partitions']:>10}{found['requests']:>10}{found['unanswered']:>12}{found['stale_reads']:>13}"
+        counts = f"{sums['partitions']:>10}{sums['requests']:>10}{sums['unanswered']:>12}{sums['stale_reads']:>13}"
         print(f"{name:<16}{counts}   {' and '.join(lost) or 'nothing'}")
 
 

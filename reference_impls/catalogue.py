@@ -1,6 +1,6 @@
-"""The protocols of this package, by name: what the entry point ``tracekit.protocols`` offers.
+"""The protocols of this package by name, as offered through the ``tracekit.protocols`` entry point.
 
-A protocol is a package under `protocols` whose module `protocol` has it as ``DESIGN``.
+A protocol is a package under `protocols` whose `protocol` module defines ``DESIGN``.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from tracekit.protocols import Protocol
 
 @cache
 def designs() -> dict[str, Design]:
-    """Every reference protocol by name, as it declares itself."""
-    found: dict[str, Design] = {}
+    """The design of every reference protocol, by name."""
+    by_name: dict[str, Design] = {}
     for info in pkgutil.iter_modules(reference_impls.protocols.__path__):
         if info.ispkg:
             module = importlib.import_module(f"reference_impls.protocols.{info.name}.protocol")
-            found[module.DESIGN.name] = module.DESIGN
-    return found
+            by_name[module.DESIGN.name] = module.DESIGN
+    return by_name
 
 
 @cache
 def protocols() -> dict[str, Protocol]:
-    """Every reference protocol by name, as tracekit offers it."""
+    """Every reference protocol by name, in the form that tracekit uses."""
     return {name: protocol_of(design) for name, design in designs().items()}

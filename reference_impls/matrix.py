@@ -1,11 +1,12 @@
 """Which check catches which bug: ``python -m reference_impls.matrix > docs/reference/mutants.md``.
 
-Half an hour; less with names of protocols.
+It takes half an hour, or less if you name protocols.
 
-One table a protocol, in Markdown: a row for the correct protocol and one for each of its mutants, a column for each
-check that some run violates. A cell counts the runs that violate the check; the check that the mutant names is in bold.
-Every mutant runs over ten seeds or more: until its check has caught it, fifty at most. Exit code 0: every mutant was
-caught by the check that it names, and the correct protocol by none.
+It prints one Markdown table per protocol, with a row for the correct protocol and for each mutant, and a column for
+each
+check that some run violates. A cell counts the runs that violate the check. The check that the mutant names is in bold.
+Every mutant runs with at least ten seeds, and then until its check has caught it, up to fifty. The exit code is 0 if
+every mutant was caught by the check that it names, and the correct protocol by none.
 """
 
 from __future__ import annotations
@@ -19,13 +20,13 @@ from itertools import count
 from reference_impls.sweep import judge
 from tracekit.protocols import Mutant, Protocol, Simulation, protocols
 
-PATIENCE = 50
-"""Seeds within which a bug has to show."""
+MAX_SEEDS = 50
+"""A bug must show within this many seeds."""
 
 
 @dataclass(frozen=True)
 class Row:
-    """What came of one mutant, or of the correct protocol (None)."""
+    """The results of one mutant, or of the correct protocol if `mutant` is None."""
 
     mutant: Mutant | None
     runs: int
@@ -33,8 +34,8 @@ class Row:
     first: int | None
 
     @property
-    def right(self) -> bool:
-        """A bug was caught by its check; a correct run by none."""
+    def as_expected(self) -> bool:
+        """Whether the mutant was caught by its check, or the correct protocol by none."""
         return self.first is not None if self.mutant else not self.violated
 
 
@@ -50,24 +51,24 @@ def _row(protocol: Protocol, mutant: Mutant | None, seeds: int, operations: int)
         name = mutant.name if mutant else None
         nodes, network = protocol.default_nodes, protocol.networks[0]
         simulation = Simulation(nodes, seed, network, mutant=name, operations=operations)
-        found = judge(protocol.name, simulation)[2]
-        violated.update(found)
-        if mutant and first is None and mutant.caught_by in found:
+        violations = judge(protocol.name, simulation)[2]
+        violated.update(violations)
+        if mutant and first is None and mutant.caught_by in violations:
             first = seed
-        if seed + 1 >= (seeds if first is not None or mutant is None else PATIENCE):
+        if seed + 1 >= (seeds if first is not None or mutant is None else MAX_SEEDS):
             return Row(mutant, seed + 1, violated, first)
     raise AssertionError("count() does not end")
 
 
-def table(protocol: Protocol, found: list[Row]) -> str:
-    """The protocol's part of the page."""
-    names = {name for row in found for name in row.violated}
+def table(protocol: Protocol, results: list[Row]) -> str:
+    """The protocol's section of the page."""
+    names = {name for row in results for name in row.violated}
     named = {mutant.caught_by for mutant in protocol.mutants}
     columns = sorted(names | named, key=lambda name: (name not in named, name))
     lines = [f"## {protocol.name}", "", protocol.reference + ".", ""]
     lines.append(f"| runs violated | {' | '.join(columns)} | first seed |")
     lines.append(f"|---|{'---|' * (len(columns) + 1)}")
-    for row in found:
+    for row in results:
         title = "correct" if row.mutant is None else f"`{row.mutant.name}`"
         cells = [_cell(row, name) for name in columns]
         lines.append(f"| {title}, {row.runs} runs | {' | '.join(cells)} | {'' if row.first is None else row.first} |")
@@ -101,12 +102,12 @@ def main() -> int:
     if unknown:
         parser.error(f"no protocol is named {', '.join(sorted(unknown))}")
     print(HEAD)
-    right = True
+    as_expected = True
     for name in arguments.protocols or [name for name, protocol in known.items() if protocol.mutants]:
-        found = rows(known[name], arguments.seeds, arguments.operations)
-        right &= all(row.right for row in found)
-        print(table(known[name], found), flush=True)
-    return 0 if right else 1
+        results = rows(known[name], arguments.seeds, arguments.operations)
+        as_expected &= all(row.as_expected for row in results)
+        print(table(known[name], results), flush=True)
+    return 0 if as_expected else 1
 
 
 if __name__ == "__main__":

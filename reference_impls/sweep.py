@@ -1,8 +1,8 @@
 """Runs protocols over many seeds and judges every run: ``python -m reference_impls.sweep raft --seeds 300``.
 
-Every run has to hold, and its table has to be the claims' whole: the seeds draw their faults among those tolerated, and
-go through all networks that the protocol rests on, and several sizes, unless one is named. Exit code 0: so it was.
-``all`` runs every protocol.
+Every run must hold, with all of its claims decided. Each seed draws its faults from those that the protocol tolerates.
+The seeds cycle through all supported networks and several cluster sizes, unless you name one. The exit code is 0 if all
+runs hold. ``all`` runs every protocol.
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ def main() -> int:
 
 
 def judge(name: str, simulation: Simulation) -> tuple[int, str, list[str], list[str]]:
-    """Events, verdict, violated and unknown required checks of one run."""
+    """Simulates one run. Returns its event count, its verdict, and its violated and unknown required checks."""
     from tracekit.analysis import analyze
 
     trace = protocols()[name].simulate(simulation, None)
     result = analyze(trace)
-    found = {verdict: [c.check for c in result.required if str(c.verdict) == verdict] for verdict in VERDICTS}
-    return len(trace), str(result.verdict), found["violated"], found["unknown"]
+    by_verdict = {verdict: [c.check for c in result.required if str(c.verdict) == verdict] for verdict in VERDICTS}
+    return len(trace), str(result.verdict), by_verdict["violated"], by_verdict["unknown"]
 
 
 VERDICTS = ("violated", "unknown")
@@ -66,8 +66,8 @@ def _sweep(name: str, arguments: argparse.Namespace) -> int:
             elif sys.stderr.isatty():
                 print(f"\r{name}: seed {simulation.seed}", end="", file=sys.stderr)
     seconds = time.perf_counter() - began
-    told = ", ".join(f"{count} {verdict}" for verdict, count in sorted(verdicts.items()))
-    print(f"{name}: {len(simulations)} runs, {events:,} events, {seconds:.0f} s: {told}", flush=True)
+    summary = ", ".join(f"{count} {verdict}" for verdict, count in sorted(verdicts.items()))
+    print(f"{name}: {len(simulations)} runs, {events:,} events, {seconds:.0f} s: {summary}", flush=True)
     return 0 if set(verdicts) <= {"holds"} else 1
 
 

@@ -1,11 +1,12 @@
-"""A site that takes part in atomic commitment: its log, its locks, and what it has in common with other sites.
+"""A site that takes part in atomic commitment: the log, the locks and the messages that 2PC and 3PC share.
 
-After Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987, chapter 7; numbers
-in comments are its sections. A transaction writes some keys; each key belongs to one site. A site votes yes if it gets
-the locks of all keys that the transaction writes there, at once; nobody waits for a lock.
+It follows Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987, chapter 7, and
+numbers in comments refer to its sections. A transaction writes some keys, and each key belongs to one site. A site
+votes
+yes if it can immediately lock all of its keys that the transaction writes. Nothing waits for a lock.
 
-Left out, in both protocols: what the transaction writes (only who may write is decided here), and removing records from
-the log (7.4): it grows for the whole run.
+Neither protocol implements the writes themselves, only the decision about them. Nor is the log truncated (7.4), so it
+grows for the whole run.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ CLAIMS = tuple(
     f"atomic-commit.{rule}"
     for rule in ("agreement", "irrevocable", "one-vote", "validity", "commit-when-possible", "termination")
 )
-"""What every protocol of atomic commitment promises: AC1, AC2, that a vote stands as well, AC3, AC4 and AC5 (7.3)."""
+"""What every atomic commitment protocol promises: AC1, AC2, that votes are final too, AC3, AC4 and AC5 (7.3)."""
 
 YES, NO = "yes", "no"
 COMMIT, ABORT = "commit", "abort"
@@ -30,24 +31,24 @@ COMMIT, ABORT = "commit", "abort"
 
 @dataclass(frozen=True, slots=True)
 class About:
-    """A message about a transaction that says no more than its name; the base of all others."""
+    """The base class of all messages. It carries only the id of a transaction."""
 
     EVENT: ClassVar[str]
     txn: str
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"commit.txn": self.txn}
 
 
 @dataclass(frozen=True, slots=True)
 class VoteRequest(About):
-    """The coordinator asks for a vote; the participants are told, so that they can ask each other later (7.4)."""
+    """The coordinator asks for a vote. It lists the participants, so that they can ask each other later (7.4)."""
 
     EVENT = "commit.vote_request"
     participants: tuple[str, ...]
@@ -56,7 +57,7 @@ class VoteRequest(About):
 
 @dataclass(frozen=True, slots=True)
 class Vote(About):
-    """The answer."""
+    """A participant's vote."""
 
     EVENT = "commit.vote"
     vote: str
@@ -67,7 +68,7 @@ class Vote(About):
 
 @dataclass(frozen=True, slots=True)
 class Decision(About):
-    """The coordinator tells its decision."""
+    """The coordinator announces its decision."""
 
     EVENT = "commit.decision"
     decision: str
@@ -81,8 +82,8 @@ class Record(NamedTuple):
 
     Attributes
     ----------
-    kind: start, yes, pre-commit, commit, abort, end.
-    participants, keys: of start and yes: whom to ask after a crash, and what to lock again.
+    kind: start, yes, pre-commit, commit, abort or end.
+    participants, keys: in start and yes records, the sites to ask after a crash and the keys to lock again.
     """
 
     kind: str
@@ -93,31 +94,31 @@ class Record(NamedTuple):
 
 
 class Locks:
-    """A lock for each key."""
+    """An exclusive lock for each key."""
 
     def __init__(self) -> None:
         self.holder: dict[str, str] = {}
 
     def conflict(self, keys: Iterable[str]) -> str:
-        """Why not all of the keys can be locked; empty where they can."""
+        """The reason why the keys cannot all be locked, or an empty string if they can."""
         taken = next((key for key in keys if key in self.holder), None)
         return "" if taken is None else f"{taken} is locked by {self.holder[taken]}"
 
     def take(self, keys: Iterable[str], txn: str) -> None:
-        """All of them, for a transaction."""
+        """Locks all the keys for a transaction."""
         self.holder.update(dict.fromkeys(keys, txn))
 
     def release(self, keys: Iterable[str], txn: str) -> None:
-        """Those of them that the transaction holds."""
+        """Releases those of the keys that the transaction holds."""
         for key in keys:
             if self.holder.get(key) == txn:
                 del self.holder[key]
 
 
 class Site:
-    """Log, locks, and the effects of the step under way.
+    """A site's log and locks, and the effects of the current step.
 
-    A handler writes to the log, then notes what happened, then sends: nothing is promised that a crash could undo.
+    A handler writes to the log, then records what happened, and then sends. It never promises what a crash could undo.
     """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
@@ -129,7 +130,7 @@ class Site:
         self._effects: list[Effect] = []
 
     def owner(self, key: str) -> str:
-        """The site that a key belongs to: k7 to the seventh, and so on around."""
+        """The site that owns a key. Keys are assigned round-robin, so k7 belongs to the seventh site."""
         return self.members[(int(key[1:]) - 1) % len(self.members)]
 
     def share(self, keys: Iterable[str], site: str) -> tuple[str, ...]:
@@ -137,15 +138,15 @@ class Site:
         return tuple(key for key in keys if self.owner(key) == site)
 
     def sites(self, keys: Iterable[str]) -> tuple[str, ...]:
-        """Who takes part in a transaction that begins here: the sites of its keys, and this one, which coordinates.
+        """The participants of a transaction that starts here: the owners of its keys, and this site as coordinator.
 
-        Every process has one vote, the coordinator as well (7.3).
+        Every process has one vote, including the coordinator (7.3).
         """
         concerned = {self.owner(key) for key in keys} | {self.name}
         return tuple(member for member in self.members if member in concerned)
 
     def others(self, participants: Iterable[str]) -> list[str]:
-        """All but this one."""
+        """All participants except this site."""
         return [site for site in participants if site != self.name]
 
     # Effects
@@ -156,15 +157,15 @@ class Site:
         self._effects.append(Persist({}, len(self.log), (record,)))
 
     def _note(self, txn: str, name: str = "", **fields: Any) -> None:
-        """Records what the process does about a transaction."""
-        told = {f"commit.{field}": value for field, value in fields.items() if value}
-        self._effects.append(Note({"commit.txn": txn, **told}, name))
+        """Records an event about a transaction."""
+        named = {f"commit.{field}": value for field, value in fields.items() if value}
+        self._effects.append(Note({"commit.txn": txn, **named}, name))
 
     def _send(self, to: str, message: Message) -> None:
         self._effects.append(Send(to, message))
 
     def _answer(self, client: str, txn: str, decision: str) -> None:
-        """The coordinator's client hears of the decision; after a crash nobody knows any more who it was."""
+        """Tells the coordinator's client the decision. After a crash the client is unknown."""
         if client:
             self._effects.append(Reply(client, Outcome(txn, decision)))
 

@@ -1,11 +1,11 @@
-"""A replica that keeps a log of updates and spreads it: by mail at once, and by anti-entropy whatever the mail lost.
+"""A replica that keeps a log of updates. It sends each immediately, and repairs losses by anti-entropy.
 
-After Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987 (direct mail, section 1.2;
-anti-entropy, section 1.3), here by pull; what one side lacks is told by a version vector, as in Petersen et al.,
-"Flexible Update Propagation for Weakly Consistent Replication", SOSP 1997.
+It follows Demers et al., "Epidemic Algorithms for Replicated Database Maintenance", PODC 1987 (direct mail, section
+1.2;
+anti-entropy, section 1.3), using pull. A version vector shows what a replica lacks, as in Petersen et al., "Flexible
+Update Propagation for Weakly Consistent Replication", SOSP 1997.
 
-When an update that has arrived may take effect, and what it does, is what the stores differ in. Left out: cutting off
-the log of what everybody has.
+The stores differ in when an update may take effect, and in what it does. Log truncation is not implemented.
 """
 
 from __future__ import annotations
@@ -24,27 +24,27 @@ from reference_impls.workloads.store_messages import Named, Request, Response
 
 MILLISECOND = 1_000_000
 ANTI_ENTROPY = 50 * MILLISECOND
-"""How often a replica asks another one for what it lacks."""
-MOST_UPDATES = 100
-"""How many updates one message carries at most."""
+"""The interval at which a replica asks another for the updates that it lacks."""
+MAX_UPDATES = 100
+"""The maximum number of updates in one message."""
 
 
 class Stamp(NamedTuple):
-    """A Lamport timestamp, made total by the replica's name (Lamport 1978)."""
+    """A Lamport timestamp, with the replica's name to break ties (Lamport 1978)."""
 
     time: int
     replica: str
 
 
 class Update(NamedTuple):
-    """What a client's request changes.
+    """The change that a client's request makes.
 
     Attributes
     ----------
-    origin, number: the replica that accepted the request, and the place among all that it accepted, from 1.
-    stamp: when it was accepted, for whoever has to choose between updates.
-    after: the version vector of the origin when it accepted this.
-    observed: what the origin found in its state that the update needs: for a removal what is to be removed.
+    origin, number: the replica that accepted the request, and its sequence number there, counted from 1.
+    stamp: when it was accepted. It resolves conflicts.
+    after: the origin's version vector when it accepted the request.
+    observed: the part of the origin's state that the update needs, such as the tags that a removal removes.
     """
 
     origin: str
@@ -56,13 +56,13 @@ class Update(NamedTuple):
 
     @property
     def id(self) -> str:
-        """Unique in the run."""
+        """An id that is unique in the run."""
         return f"{self.origin}#{self.number}"
 
 
 @dataclass(frozen=True, slots=True)
 class Updates(Named):
-    """Some updates; the receiver may know them."""
+    """A batch of updates, some of which the receiver may already have."""
 
     EVENT = "store.updates"
     updates: tuple[Update, ...]
@@ -70,21 +70,21 @@ class Updates(Named):
 
 @dataclass(frozen=True, slots=True)
 class Lacking(Named):
-    """Asks for all updates behind this version vector."""
+    """Asks for all updates that this version vector does not cover."""
 
     EVENT = "store.lacking"
     version: Mapping[str, int]
 
 
 class Replica:
-    """A store of registers; the last writer wins (Johnson & Thomas, RFC 677, 1975).
+    """A store of last-writer-wins registers (Johnson & Thomas, RFC 677, 1975).
 
     Attributes
     ----------
-    log: updates in the order in which they took effect here; stable.
-    version: for each origin, how many of its updates took effect without a gap.
-    waiting: updates that have arrived and may not yet take effect.
-    sources: whom anti-entropy asks.
+    log: the updates in the order in which they took effect here. It is persisted.
+    version: for each origin, how many of its updates have taken effect without a gap.
+    waiting: updates that have arrived but may not take effect yet.
+    sources: the replicas that anti-entropy asks.
     """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
@@ -101,54 +101,54 @@ class Replica:
         self.registers: dict[str, tuple[Stamp, str]] = {}
         self._effects: list[Effect] = []
 
-    # What the stores differ in
+    # Methods that the stores override
 
     def may_take_effect(self, update: Update) -> bool:
-        """Whether an update that has arrived may take effect now; later it will be asked again."""
+        """Whether an update may take effect now. If not, it is checked again later."""
         return True
 
     def apply(self, update: Update) -> None:
-        """What an update does to the state: of two writes of a register the one with the later stamp stays."""
+        """Applies an update to the state. Of two writes to a register, the one with the later stamp wins."""
         key, value = update.command.key, update.command.value
         assert value is not None, "only reads come without a value"
         if key not in self.registers or self.is_later(update.stamp, self.registers[key][0]):
             self.registers[key] = update.stamp, value
 
     def is_later(self, stamp: Stamp, than: Stamp) -> bool:
-        """Which of two writes stays."""
+        """Whether the write with `stamp` wins over the one with `than`."""
         return stamp > than
 
     def read(self, key: str) -> str | None:
-        """What clients see, as canonical JSON; None: nothing."""
+        """The value that clients see as canonical JSON, or None for nothing."""
         return self.registers[key][1] if key in self.registers else None
 
     def observe(self, command: Command) -> tuple[str, ...]:
-        """What an update needs to know of the state that its client saw."""
+        """The part of the current state that the command's update must carry."""
         return ()
 
     def keys(self) -> Sequence[str]:
-        """Where clients may see something."""
+        """The keys that may have a value."""
         return list(self.registers)
 
     def clock(self, now_ns: int) -> int:
-        """The time of a new update: Lamport's clock, later than all that took effect here."""
+        """The Lamport time of a new update, which is later than every update applied here."""
         return self.time + 1
 
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Everything is in the log: a restarted replica replays it."""
+        """Replays the log, which holds the whole state."""
         for update in stable.log:
             self._take(update)
         start = Note({}, "store.restart" if "started" in stable.cells else "store.init")
         return [start, Persist({"started": True}), *self._anti_entropy_later()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Anti-entropy: asks somebody at random (Demers et al., 1.3)."""
+        """Runs anti-entropy with a random replica (Demers et al., 1.3)."""
         return [Send(self.random.choice(self.sources), Lacking(dict(self.version))), *self._anti_entropy_later()]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A client's request or another replica's updates."""
+        """Handles a client's request, or a message from another replica."""
         self._effects = []
         if isinstance(message, Request):
             self.on_request(now_ns, message.command)
@@ -161,13 +161,13 @@ class Replica:
         return self._effects
 
     def on_other(self, now_ns: int, sender: str, message: Any) -> None:
-        """A message that only this kind of store has."""
+        """Handles a message that is specific to one kind of store."""
         raise TypeError(f"no replica sends {message}")
 
     # Clients
 
     def on_request(self, now_ns: int, command: Command) -> None:
-        """Answers from its own state; an update is stable here before the answer, and elsewhere some time later."""
+        """Serves a request locally. An update is persisted here before the response, and replicated later."""
         if command.f == "read":
             self.answer(command, self.read(command.key))
         else:
@@ -175,11 +175,11 @@ class Replica:
             self.answer(command)
 
     def answer(self, command: Command, value: str | None = None) -> None:
-        """To the client."""
+        """Responds to the client."""
         self._effects.append(Reply(command.client, Response(command.number, value)))
 
     def accept(self, now_ns: int, command: Command) -> None:
-        """Makes an update of a request, lets it take effect and mails it to all others; but only once."""
+        """Turns a request into an update, applies it and sends it to all others. Duplicates are ignored."""
         if command.number <= self.latest.get(command.client, 0):
             return
         update = Update(
@@ -199,10 +199,10 @@ class Replica:
     def _on_lacking(self, sender: str, version: Mapping[str, int]) -> None:
         lacking = [update for update in self.log if update.number > version.get(update.origin, 0)]
         if lacking:
-            self._effects.append(Send(sender, Updates(tuple(lacking[:MOST_UPDATES]))))
+            self._effects.append(Send(sender, Updates(tuple(lacking[:MAX_UPDATES]))))
 
     def _on_updates(self, updates: Sequence[Update]) -> None:
-        """Everything that may take effect does; what takes effect may be what others have waited for."""
+        """Applies every update that may take effect, including those that this unblocks."""
         self.waiting |= {update.id: update for update in updates if update.id not in self.delivered}
         before = len(self.log)
         while ready := [update for update in self.waiting.values() if self.may_take_effect(update)]:
@@ -217,7 +217,7 @@ class Replica:
         self._effects.append(Note({"replica.update": update.id}, "replica.deliver"))
 
     def _take(self, update: Update) -> None:
-        """An update takes effect, for the first time or again after a crash."""
+        """Applies an update, for the first time or during replay after a crash."""
         self.log.append(update)
         self.delivered.add(update.id)
         number = self.version.get(update.origin, 0)

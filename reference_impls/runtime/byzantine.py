@@ -1,8 +1,11 @@
-"""Byzantine processes: an honest one runs inside, and a strategy decides what the others hear of it.
+"""Byzantine processes. An honest process runs inside each, and a strategy decides what it actually sends.
 
-Messages are authenticated, as the papers suppose. A receiver is told by the runtime who sent a message. Where a message
-contains others, each stands with the name of its signer. A strategy says what it likes in its own name and may pass on
-what it has received; it never makes a message in the name of an honest process.
+Messages are authenticated, as the papers assume: the runtime tells the receiver who sent a message, and a nested
+message
+carries the name of its signer. A strategy may say anything in its own name and may forward what it has received, but it
+never forges a message from an honest process.
+
+A strategy's docstring is shown to users as the help for its setting.
 """
 
 from __future__ import annotations
@@ -19,13 +22,13 @@ MILLISECOND = 1_000_000
 
 
 class Strategy:
-    """What a Byzantine process sends instead of what an honest one would.
+    """Decides what a Byzantine process sends instead of what an honest one would.
 
     Attributes
     ----------
     name, members: the process, and all nodes.
-    partners: the other Byzantine nodes; they may act together.
-    late: messages that are held back, by the name of the timer that sends them.
+    partners: the other Byzantine nodes, with which it may collude.
+    late: delayed messages, by the name of the timer that sends them.
     """
 
     def __init__(self, name: str, members: Sequence[str], partners: Sequence[str], random: Random) -> None:
@@ -36,11 +39,11 @@ class Strategy:
         self.late: dict[str, Effect] = {}
 
     def instead(self, sent: Send | Reply) -> Sequence[Effect]:
-        """What it does where an honest process would send this."""
+        """The effects that replace a message which the honest process sends."""
         return [sent]
 
     def hear(self, sender: str, message: Any) -> Sequence[Effect]:
-        """What it sends besides, when a message arrives."""
+        """Additional effects when a message arrives."""
         return []
 
 
@@ -75,50 +78,50 @@ class Replay(Strategy):
 
 
 STRATEGIES: Mapping[str, type[Strategy]] = {"silent": Silent, "delay": Delay, "replay": Replay}
-"""Those that need not know the protocol."""
+"""The strategies that work with any protocol."""
 
 
 class Byzantine:
-    """The process that others deal with. Of what happens inside, nothing is recorded: it would mean nothing."""
+    """Wraps an honest process in a strategy. Its internal events are not recorded, since they would be meaningless."""
 
     def __init__(self, process: Process, strategy: Strategy) -> None:
         self.process = process
         self.strategy = strategy
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """It starts as an honest process does."""
+        """Starts like an honest process."""
         effects = self.process.on_start(stable)
         starts = [Note({}, effect.name) for effect in effects if isinstance(effect, Note)][:1]
-        return [*starts, *self._changed(effects)]
+        return [*starts, *self._apply_strategy(effects)]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """What an honest process would answer, changed, and whatever else it likes to send."""
+        """Returns the strategy's extra messages, and its replacements for the honest response."""
         effects = self.process.on_message(now_ns, sender, message)
-        return [*self.strategy.hear(sender, message), *self._changed(effects)]
+        return [*self.strategy.hear(sender, message), *self._apply_strategy(effects)]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The time of a message that was held back, or a timer of the process inside."""
+        """Sends a delayed message, or passes the timer to the honest process."""
         if name in self.strategy.late:
             return [self.strategy.late.pop(name)]
-        return self._changed(self.process.on_timer(now_ns, name))
+        return self._apply_strategy(self.process.on_timer(now_ns, name))
 
-    def _changed(self, effects: Sequence[Effect]) -> list[Effect]:
-        found: list[Effect] = []
+    def _apply_strategy(self, effects: Sequence[Effect]) -> list[Effect]:
+        result: list[Effect] = []
         for effect in effects:
             if isinstance(effect, (Send, Reply)):
-                found += self.strategy.instead(effect)
+                result += self.strategy.instead(effect)
             elif not isinstance(effect, Note):
-                found.append(effect)
-        return found
+                result.append(effect)
+        return result
 
 
 def settings(strategies: Mapping[str, type[Strategy]]) -> dict[str, Setting]:
-    """What can be chosen of Byzantine nodes."""
-    told = "; ".join(f"{name}: {_meaning(strategy)}" for name, strategy in strategies.items())
+    """The settings that configure Byzantine nodes."""
+    meanings = "; ".join(f"{name}: {_meaning(strategy)}" for name, strategy in strategies.items())
     return {
         "byzantine": Setting(
             "What Byzantine nodes do. drawn: up to f nodes, each with a strategy from the seed, unless faults are "
-            f"named. {told}.",
+            f"named. {meanings}.",
             ("drawn", "none", *strategies),
         ),
         "faulty": Setting(
@@ -135,12 +138,12 @@ def _meaning(strategy: type[Strategy]) -> str:
 
 
 def chosen(simulation: Simulation, f: int, strategies: Sequence[str]) -> Mapping[int, str]:
-    """Which nodes of a run are Byzantine, by their places, each with the name of its strategy."""
+    """Chooses the Byzantine nodes of a run. Maps each one's index to the name of its strategy."""
     asked = simulation.settings["byzantine"]
     if asked in strategies:
         return dict.fromkeys(range(f + (simulation.settings["faulty"] == "f+1")), asked)
     if asked == "none" or simulation.faults is not None or not simulation.operations:
         return {}
     random = Random(f"{simulation.seed}/byzantine")
-    places = random.sample(range(simulation.nodes), random.randint(0, f))
-    return {place: random.choice(strategies) for place in sorted(places)}
+    indexes = random.sample(range(simulation.nodes), random.randint(0, f))
+    return {index: random.choice(strategies) for index in sorted(indexes)}

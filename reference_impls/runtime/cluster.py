@@ -1,4 +1,4 @@
-"""A simulated run: the simulator as the world that faults act on and as the stage that the workload acts on."""
+"""A simulated run. It adapts the simulator to the `World` that faults act on and the `Stage` that workloads use."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from reference_impls.runtime.simulator import Host, Simulator
 
 
 class Cluster:
-    """One run; `run` runs it. It is the World of its nemesis and the Stage of its workload (`world.py`)."""
+    """One simulated run. It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`."""
 
     def __init__(self, plan: Plan) -> None:
         self.plan = plan
@@ -29,26 +29,26 @@ class Cluster:
         self.workload = plan.make_workload()
         self.simulator.on_done = lambda host: self.workload.ended(host.name)
         self.simulator.on_completed = self.workload.completed
-        for place, name in enumerate(plan.nodes):
+        for index, name in enumerate(plan.nodes):
             random = plan.random(name)
-            self._host(name, lambda place=place, random=random: plan.make_node(place, random))  # type: ignore[misc]  # bound at once
+            self._add_host(name, lambda index=index, random=random: plan.make_node(index, random))  # type: ignore[misc]  # bound at once
         self.nemesis = Nemesis(self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000))
 
     def run(self) -> Recording:
-        """From start to end.
+        """Runs from start to finish.
 
         Raises
         ------
-        TracekitError: TK406 for a schedule that names a process which is not there.
+        TracekitError: TK406 if the schedule names a process that does not exist.
         """
-        self.workload.begin(self)  # first, so that faults which strike at once strike its processes as well
+        self.workload.begin(self)  # first, so that immediate faults also hit its processes
         self.plan.begin_faults(self.nemesis)
         self.plan.schedule.check(self.at_risk)
         self.simulator.run()
         return self.simulator.recording
 
-    def _host(self, name: str, make: Callable[[], Process]) -> None:
-        """A machine with a quartz: up to 50 parts per million fast or slow, up to 2 ms off."""
+    def _add_host(self, name: str, make: Callable[[], Process]) -> None:
+        """Adds a machine whose clock drifts by up to 50 parts per million and is off by up to 2 ms."""
         host = Host(name, make, self.simulator.recording)
         random = self.random(f"{name}/clock")
         drift = random.uniform(-50e-6, 50e-6)
@@ -56,14 +56,14 @@ class Cluster:
         host.offset_ns = random.randint(-2_000_000, 2_000_000)
         self.simulator.add(host)
 
-    # What both act on
+    # Shared by World and Stage
 
     def random(self, purpose: str) -> Random:
-        """Independent randomness for each purpose."""
+        """An independent random generator for each purpose."""
         return self.plan.random(purpose)
 
     def later(self, delay_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after so much true time."""
+        """Calls `action` after `delay_ns` of true time."""
         self.simulator.at(self.simulator.now + delay_ns, lambda *_: action())
 
     def on_event(self, name: str, action: Callable[[str], None]) -> None:
@@ -73,66 +73,66 @@ class Cluster:
     # Stage
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
-        """Starts a process beside the nodes."""
+        """Starts a process in addition to the nodes."""
         if at_risk:
             self.at_risk = (*self.at_risk, name)
-        self._host(name, make)
+        self._add_host(name, make)
 
     def progress(self, done: int, total: int) -> None:
-        """Tells whoever waits how far the run is."""
+        """Reports the run's progress."""
         if self.plan.progress and (done == total or (done % 64 == 0 and done < total)):
             self.plan.progress(done, total)
 
     def heal(self) -> None:
-        """No further faults."""
+        """Stops all faults."""
         self.nemesis.stop()
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` so long after all that is under way now has arrived."""
+        """Calls `action` `after_ns` after every message in flight has arrived."""
         self.simulator.at(self.simulator.last_arrival() + after_ns, lambda *_: action())
 
     def end(self, after_ns: int) -> None:
-        """The run ends so long from now."""
+        """Ends the run `after_ns` from now."""
         self.simulator.end = self.simulator.now + after_ns
 
     def rest(self) -> None:
-        """A simulation ends by itself when nothing is left to do."""
+        """Does nothing, because a simulation ends by itself when it is idle."""
 
     # World
 
     def is_up(self, name: str) -> bool:
-        """Whether the process runs."""
+        """Whether the process is running."""
         return self.simulator.hosts[name].up
 
     def crash(self, name: str, keep: bool = True) -> None:
-        """The process stops."""
+        """Crashes the process."""
         host = self.simulator.hosts[name]
         self.simulator.crash(host)
         if not keep:
             host.stable = Stable()
 
     def restart(self, name: str) -> None:
-        """A crashed process starts again; one that has ended by itself does not."""
+        """Restarts a crashed process, unless it had finished."""
         host = self.simulator.hosts[name]
         if not host.done:
             self.simulator.start(host)
 
     def pause(self, name: str, for_ns: int) -> None:
-        """The process stands still and then goes on."""
+        """Suspends the process for a while."""
         host = self.simulator.hosts[name]
         host.busy_until = max(host.busy_until, self.simulator.now + for_ns)
 
     def slow(self, name: str, service_ns: int) -> None:
-        """From now on every step takes the process so long."""
+        """Makes every further step of the process take `service_ns`."""
         self.simulator.hosts[name].service_ns = service_ns
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Changes the rate of a process's clock from now on, and sets it on by so much."""
+        """Changes the rate of a process's clock, and steps the clock by `by_ns`."""
         host, now = self.simulator.hosts[name], self.simulator.now
-        shown = host.clock(now) + by_ns
+        reading = host.clock(now) + by_ns
         host.rate = host.rate if rate is None else rate
-        host.offset_ns = shown - int(host.rate * now)
+        host.offset_ns = reading - int(host.rate * now)
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:
-        """Records what was done."""
+        """Records a fault event."""
         self.simulator.recording.fault(name, self.simulator.now, fields)

@@ -1,20 +1,20 @@
-"""What a process asks its runtime to do, as plain data: a protocol never touches a socket, a clock or a disk.
+"""What a process asks its runtime to do, as plain data. A protocol never touches a socket, a clock or a disk.
 
-A *step* is one call of `on_start`, `on_message` or `on_timer`; it returns its effects in the order in which they are
-to happen. The simulator carries a step out as a whole: a crash falls between steps. A real process may be killed after
-any row of a step, and then what was made stable is what its rows tell (`tcp/storage.py`).
+A *step* is one call of `on_start`, `on_message` or `on_timer`. It returns its effects in the order in which they must
+happen. The simulator performs a step atomically, so crashes happen between steps. A real process may be killed after
+any row of a step, and its stable state then matches the rows that it recorded (`tcp/storage.py`).
 
-From steps to rows of the trace:
+Steps become rows of the trace as follows:
 
-* What caused the step is one row: ``receive``, ``internal`` (a timer, the first start) or ``restart``.
-* A `Note` without a name tells what the cause led to: its fields join the row of the cause. So a receive, the state it
-  leads to and the log change it makes are ONE row, and no reader of the trace sees the one without the other. A timer
-  and a start have no name of their own: there the first Note joins the row and names it.
-* Every other Note is an ``internal`` row, every Send and Reply a ``send`` row, every Operation a row of its kind.
-* A timer that leads to no Note (a heartbeat) has no row, only its sends have.
+* The cause of the step is one row: ``receive``, ``internal`` (a timer or the first start) or ``restart``.
+* An unnamed `Note` describes the result of the cause, and its fields are merged into the cause's row. A receive, the
+  resulting state and the resulting log change are therefore one row, and no reader sees one without the others. Timers
+  and starts have no name of their own, so their first Note is merged into the row and names it.
+* Every other Note is an ``internal`` row, every Send and Reply a ``send`` row, and every Operation a row of its kind.
+* A timer without a Note, such as a heartbeat, has no row. Only its sends do.
 
-So a process that emits, in order, Persist, Note(), Send answers only after what the answer promises is stable *and*
-recorded.
+A process that emits Persist, Note() and Send in this order therefore responds only after what it promises is both
+stable and recorded.
 """
 
 from __future__ import annotations
@@ -24,47 +24,47 @@ from typing import Any, Literal, NamedTuple, Protocol
 
 
 class Message(Protocol):
-    """What processes send each other: immutable, with the name and the fields that its rows carry."""
+    """An immutable message between processes. It provides the name and the fields of its rows."""
 
     @property
     def event(self) -> str:
-        """Name of the rows of its send and its receives: ``raft.request_vote``."""
+        """The name of its send and receive rows, such as ``raft.request_vote``."""
 
     def fields(self) -> Mapping[str, Any]:
-        """The domain's fields of those rows."""
+        """The protocol's fields for those rows."""
 
 
 class Send(NamedTuple):
-    """Send a message to another process; it may get lost, late, twice."""
+    """Send a message to another process. It may be lost, delayed or duplicated."""
 
     to: str
     message: Message
 
 
 class Reply(NamedTuple):
-    """Answer a client: over whatever the client's request came by."""
+    """Respond to a client, over the channel on which its request arrived."""
 
     to: str
     message: Message
 
 
 class SetTimer(NamedTuple):
-    """Call `on_timer(name)` once, after a time on the process's own clock; replaces a running timer of that name."""
+    """Call `on_timer(name)` once, after a delay on the process's own clock. Replaces a timer of the same name."""
 
     name: str
     delay_ns: int
 
 
 class CancelTimer(NamedTuple):
-    """Forget a timer; none of that name runs: nothing happens."""
+    """Cancel a timer, if one of that name is running."""
 
     name: str
 
 
 class Persist(NamedTuple):
-    """Make stable before the next effect: named cells; the log is replaced from `log_from` (1-based) on.
+    """Write to stable storage before the next effect: named cells, and the log from index `log_from` (1-based) on.
 
-    `log_from` 0: the log stays as it is.
+    If `log_from` is 0, the log is unchanged.
     """
 
     cells: Mapping[str, Any]
@@ -73,17 +73,17 @@ class Persist(NamedTuple):
 
 
 class Note(NamedTuple):
-    """Something to record: fields, and a name unless it only tells what the cause of the step led to."""
+    """Record fields. Without a name, they are merged into the row of the step's cause."""
 
     fields: Mapping[str, Any]
     name: str = ""
 
 
 class Operation(NamedTuple):
-    """A client's operation begins (invoke) or ends (ok, fail, info), in the trace's terms.
+    """Record that a client's operation starts (invoke) or ends (ok, fail, info).
 
-    `value`: JSON; where `f` is ``txn``, the list of its steps ``[f, key, value]``.
-    `server`: the replica whose answer ended it, where that matters.
+    `value`: JSON. If `f` is ``txn``, it is the list of the steps ``[f, key, value]``.
+    `server`: the replica whose response completed the operation, if that matters.
     """
 
     kind: Literal["invoke", "ok", "fail", "info"]
@@ -95,7 +95,7 @@ class Operation(NamedTuple):
 
 
 class Done(NamedTuple):
-    """The process has nothing more to do and ends."""
+    """The process has finished."""
 
 
 Effect = Send | Reply | SetTimer | CancelTimer | Persist | Note | Operation | Done

@@ -1,8 +1,9 @@
-"""Faults: what the environment does to a run, each by its name; every one is a row of the trace.
+"""The faults that the environment can inject into a run. Each one is recorded as a row of the trace.
 
-A fault is data: how it is drawn at random, how it begins and how it ends. A schedule (`schedule.py`) says which ones a
-run gets: by name, then they come at random from the seed; or one by one, from a file.
-Clients that are not at risk stay connected to every node: a node that is cut off from the others still gets requests.
+A fault is data that says how it is drawn at random, how it starts and how it ends. A schedule (`schedule.py`) selects
+the faults of a run: either kinds by name, which then occur at random from the seed, or individual faults from a file.
+
+Clients that are not at risk stay connected to every node, so a partitioned node still gets requests.
 """
 
 from __future__ import annotations
@@ -17,13 +18,13 @@ from reference_impls.runtime.world import World
 
 @dataclass(frozen=True)
 class Ambush:
-    """Crashes a node just after an event of some name happened there, to provoke what chance would rarely bring.
+    """Crashes a node right after it records a given event, to provoke interleavings that chance rarely produces.
 
     Attributes
     ----------
-    chance, down_ns: how often it strikes, and how long the node stays down.
-    times: how often at most.
-    fault: crash; or partition, then the node is cut off from all others instead, and clients still reach it.
+    chance, down_ns: the probability of triggering, and how long the node stays down.
+    times: the maximum number of times that it triggers.
+    fault: ``crash``, or ``partition`` to cut the node off from all others while clients can still reach it.
     """
 
     event: str
@@ -35,15 +36,15 @@ class Ambush:
 
 @dataclass(frozen=True, eq=False)
 class Step:
-    """One fault with all that it needs.
+    """The parameters of one occurrence of a fault.
 
     Attributes
     ----------
-    process: whom it is about.
-    groups: of a partition; both directions are cut, or only the one from the first group to the second.
-    rate: share of messages, or a clock's rate; None: the clock keeps its rate.
-    time_ns: by how much a clock is set on; or how much time a step takes; or for how long a process stands still.
-    drawn: whether chance has brought it, which crashes no more than a minority of the nodes at one time.
+    process: the affected process.
+    groups: the sides of a partition. A one-way partition cuts only the direction from the first to the second.
+    rate: a fraction of messages, or a clock's rate. None leaves the clock's rate unchanged.
+    time_ns: the size of a clock step, the time per step of a slow process, or the length of a pause.
+    drawn: whether it was drawn at random. Random faults never crash more than a minority of the nodes at once.
     """
 
     process: str = ""
@@ -59,14 +60,14 @@ class Fault:
 
     Attributes
     ----------
-    meaning: what a reader is told.
-    needs: the fields of a step that a schedule has to give.
-    draw: steps at random; they begin together.
-    begin: whether it could begin; else it does not end either.
-    pause, lasting: ms between two such faults, and how long one lasts, each from low to high; without a pause, it is
-        there from the start to the end of the run.
+    meaning: its description for users.
+    needs: the fields of a `Step` that a schedule must provide.
+    draw: draws random steps, which start together.
+    begin: starts a step and returns whether that was possible. If not, `end` is not called.
+    pause, lasting: the ranges, in ms, of the time between two such faults and of their duration. Without a pause, the
+        fault lasts for the whole run.
     delays: whether messages may arrive later than the network promises.
-    simulated: whether only a simulator can do it: real processes of one machine share its clock.
+    simulated: whether it needs the simulator, because real processes on one machine share a clock.
     """
 
     meaning: str
@@ -82,14 +83,14 @@ class Fault:
 
 @dataclass(eq=False)
 class Nemesis:
-    """Brings faults upon the processes of a run until `stop`.
+    """Injects faults into a run until `stop` is called.
 
     Attributes
     ----------
-    pace: how long the pauses between faults are, 1.0 for a run of a few seconds; the number of faults in a run
-        should not grow with its length, since every restart replays the log.
-    happened: names of the faults that did begin.
-    most_down: how many nodes were down at one time.
+    pace: scales the pauses between faults, with 1.0 for a run of a few seconds. The number of faults should not grow
+        with the length of the run, because every restart replays the log.
+    happened: the names of the faults that actually started.
+    most_down: the maximum number of nodes that were down at once.
     """
 
     world: World
@@ -101,21 +102,21 @@ class Nemesis:
     active: set[Step] = field(default_factory=set)
 
     def begin(self, names: Iterable[str], ambushes: Sequence[Ambush] = ()) -> None:
-        """Starts the faults of these names at random, and lies in wait."""
+        """Starts injecting the named faults at random, and arms the ambushes."""
         for name in names:
             self._resume(self._at_random(name))
         for ambush in ambushes:
-            self._trap(ambush)
+            self._arm_ambush(ambush)
 
-    def bring(self, name: str, step: Step, for_ns: int) -> None:
-        """One fault, now; 0: until the end."""
+    def inject(self, name: str, step: Step, for_ns: int) -> None:
+        """Injects one fault immediately. If `for_ns` is 0, it lasts until `stop`."""
         if self.stopped or not self._begin(name, step):
             return
         if for_ns:
             self.world.later(for_ns, lambda: None if self.stopped else self._end(name, step))
 
     def stop(self) -> None:
-        """Ends everything: the network heals, machines recover their speed, crashed processes restart."""
+        """Ends all faults: the network heals, slow machines recover and crashed processes restart."""
         self.stopped = True
         self.active.clear()
         self.world.network.heal()
@@ -125,10 +126,10 @@ class Nemesis:
             self.world.slow(name, 0)
             self.restart(name)
 
-    # What faults do
+    # Actions
 
     def crash(self, name: str, keep: bool = True, within: int | None = None) -> bool:
-        """Crashes a process, unless it is down, or as many nodes are as `within` allows (None: all may be)."""
+        """Crashes a process, unless it is down or `within` nodes are already down. None means no limit."""
         world = self.world
         down = sum(not world.is_up(node) for node in world.nodes)
         is_node = name in world.nodes
@@ -139,7 +140,7 @@ class Nemesis:
         return True
 
     def minority(self) -> int:
-        """How many nodes faults at random crash at one time."""
+        """The maximum number of nodes that random faults keep down at once."""
         return max(1, (len(self.world.nodes) - 1) // 2)
 
     def restart(self, name: str) -> None:
@@ -148,41 +149,41 @@ class Nemesis:
             self.world.restart(name)
 
     def block(self, name: str, groups: Sequence[Sequence[str]], one_way: bool = False) -> None:
-        """Nothing passes from a group to a later one, nor back unless `one_way`."""
+        """Blocks messages from each group to the later ones, and also back unless `one_way` is set."""
         blocked = self.world.network.blocked
-        for place, group in enumerate(groups):
-            for other in groups[place + 1 :]:
+        for index, group in enumerate(groups):
+            for other in groups[index + 1 :]:
                 blocked.update((a, b) for a in group for b in other)
                 if not one_way:
                     blocked.update((b, a) for a in group for b in other)
         self.note(name, **{"fault.groups": [" ".join(group) for group in groups]})
 
     def heal(self) -> None:
-        """Every link passes again."""
+        """Unblocks every link."""
         self.world.network.blocked.clear()
         self.note("heal")
 
     def note(self, name: str, **fields: object) -> None:
-        """Records what was done."""
+        """Records a fault event."""
         self.world.note(f"fault.{name}", fields)
 
-    # What faults are drawn from
+    # Random choices
 
     def split(self) -> tuple[tuple[str, ...], ...]:
-        """All at risk in two random groups, none of them empty where there are two."""
+        """Splits the processes at risk into two random groups, both non-empty if possible."""
         shuffled = self.random.sample(list(self.world.at_risk), len(self.world.at_risk))
         cut = self.random.randint(1, max(1, len(shuffled) - 1))
         return tuple(shuffled[:cut]), tuple(shuffled[cut:])
 
     def victim(self) -> str:
-        """Whoever is struck next."""
+        """A random process at risk."""
         return self.random.choice(list(self.world.at_risk))
 
     def duration(self, low_ms: float, high_ms: float) -> int:
-        """A random time."""
+        """A random duration in ns."""
         return int(self.random.uniform(low_ms, high_ms) * MILLISECOND)
 
-    # When
+    # Scheduling
 
     def _at_random(self, name: str) -> Generator[int, None, None]:
         fault = FAULTS[name]
@@ -214,7 +215,7 @@ class Nemesis:
         if wait is not None:
             self.world.later(wait, lambda: self._resume(fault))
 
-    def _trap(self, ambush: Ambush) -> None:
+    def _arm_ambush(self, ambush: Ambush) -> None:
         left = ambush.times
 
         def strike(name: str) -> None:
@@ -225,21 +226,21 @@ class Nemesis:
                 if not self.world.network.blocked:
                     left -= 1
                     others = tuple(node for node in self.world.at_risk if node != name)
-                    self.bring("partition", Step(groups=((name,), others)), ambush.down_ns)
+                    self.inject("partition", Step(groups=((name,), others)), ambush.down_ns)
             elif self.crash(name, within=self.minority()):
                 self.happened["crash"] = None
                 left -= 1
                 self.world.later(ambush.down_ns, lambda: self.restart(name))
 
-        def spring(name: str) -> None:
+        def trigger(name: str) -> None:
             if left > 0 and self.random.random() < ambush.chance:
-                self.world.later(0, lambda: strike(name))  # when the step is over
+                self.world.later(0, lambda: strike(name))  # after the current step
 
-        self.world.on_event(ambush.event, spring)
+        self.world.on_event(ambush.event, trigger)
 
 
-def _setting(name: str, rate: float) -> Fault:
-    """The network does this to a share of all messages."""
+def _message_fault(name: str, rate: float) -> Fault:
+    """A fault that affects a fraction of all messages."""
     meaning = {
         "loss": f"{rate:.0%} of messages are lost",
         "duplication": f"{rate:.0%} of messages arrive twice",
@@ -258,8 +259,8 @@ def _setting(name: str, rate: float) -> Fault:
     return Fault(meaning, ("rate",), lambda nemesis: [Step(rate=rate)], begin, end)
 
 
-def _cut(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
-    """The processes fall apart into groups; one cut at a time."""
+def _partition(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
+    """A fault that splits the processes into groups. Only one partition is active at a time."""
 
     def draw(nemesis: Nemesis) -> Sequence[Step]:
         if len(nemesis.world.at_risk) < 2 or nemesis.world.network.blocked:
@@ -274,11 +275,11 @@ def _cut(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
 
 
 FLAP_NS = 60 * MILLISECOND
-"""How long a flapping link stays as it is."""
+"""The time between two changes of a flapping link."""
 
 
 def _flap(nemesis: Nemesis, step: Step) -> bool:
-    """Cuts and mends the same links in turn, for as long as the fault is active."""
+    """Alternately cuts and restores the same links while the fault is active."""
 
     def toggle() -> None:
         if step not in nemesis.active:
@@ -294,8 +295,8 @@ def _flap(nemesis: Nemesis, step: Step) -> bool:
     return True
 
 
-def _omission(name: str, meaning: str) -> Fault:
-    """A process's own messages get lost on its side of the network."""
+def _omission_fault(name: str, meaning: str) -> Fault:
+    """A fault in which one process loses some of its own messages."""
     table = name.replace("-", "_")
 
     def begin(nemesis: Nemesis, step: Step) -> bool:
@@ -347,7 +348,7 @@ def _clock(name: str) -> Callable[[Nemesis, Step], bool]:
     return begin
 
 
-def _drifting(nemesis: Nemesis) -> Sequence[Step]:
+def _draw_drifts(nemesis: Nemesis) -> Sequence[Step]:
     random = nemesis.random
     return [
         Step(name, rate=random.uniform(0.9, 1.1), time_ns=random.randint(-200, 200) * MILLISECOND)
@@ -356,11 +357,13 @@ def _drifting(nemesis: Nemesis) -> Sequence[Step]:
 
 
 FAULTS: Mapping[str, Fault] = {
-    "loss": _setting("loss", 0.03),
-    "duplication": _setting("duplication", 0.05),
-    "reordering": _setting("reordering", 0.05),
-    "partition": _cut("partition", "the nodes fall apart into two groups that do not hear each other", (200, 700)),
-    "one-way-partition": _cut(
+    "loss": _message_fault("loss", 0.03),
+    "duplication": _message_fault("duplication", 0.05),
+    "reordering": _message_fault("reordering", 0.05),
+    "partition": _partition(
+        "partition", "the nodes fall apart into two groups that do not hear each other", (200, 700)
+    ),
+    "one-way-partition": _partition(
         "one-way-partition", "one group of nodes is not heard by the other, but hears it", (200, 600)
     ),
     "crash": Fault(
@@ -369,7 +372,7 @@ FAULTS: Mapping[str, Fault] = {
     ),
     "clock-drift": Fault(
         "clocks run up to 10 % too fast or slow, and up to 200 ms apart",
-        ("process", "rate", "time"), _drifting, _clock("clock-drift"),
+        ("process", "rate", "time"), _draw_drifts, _clock("clock-drift"),
         simulated=True,
     ),
     "slow": Fault(
@@ -379,10 +382,11 @@ FAULTS: Mapping[str, Fault] = {
     ),
     "flapping-partition": Fault(
         "two groups of nodes lose and find each other again, many times a second",
-        ("groups",), _cut("flapping-partition", "", (0, 0)).draw, _flap, lambda n, s: n.heal(), (300, 900), (300, 900),
+        ("groups",), _partition("flapping-partition", "", (0, 0)).draw, _flap, lambda n, s: n.heal(),
+        (300, 900), (300, 900),
     ),
-    "send-omission": _omission("send-omission", "a node loses 40 % of what it sends, for a while"),
-    "receive-omission": _omission("receive-omission", "a node loses 40 % of what is sent to it, for a while"),
+    "send-omission": _omission_fault("send-omission", "a node loses 40 % of what it sends, for a while"),
+    "receive-omission": _omission_fault("receive-omission", "a node loses 40 % of what is sent to it, for a while"),
     "pause": Fault(
         "a node stands still for 50 to 400 ms, and then goes on as if nothing had been",
         ("process", "time"), lambda n: [Step(n.victim(), time_ns=n.duration(50, 400))], _pause,
@@ -399,4 +403,4 @@ FAULTS: Mapping[str, Fault] = {
         lambda n, s: n.restart(s.process), (300, 900), (50, 600),
     ),
 }  # fmt: skip
-"""Every fault by name; its name is that of its event, but for crashes, which are events of the process."""
+"""Every fault by name. Its event has the same name, except for crashes, which are events of the process."""

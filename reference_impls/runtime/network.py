@@ -1,7 +1,8 @@
-"""Networks: how long a message takes, and whether it arrives at all.
+"""Network models, which decide how long a message takes and whether it arrives at all.
 
-Three models of time: synchronous (a known bound on delay), asynchronous (none), and partially synchronous (Dwork, Lynch
-& Stockmeyer 1988: from an unknown global stabilisation time, GST, on a bound holds).
+There are three timing models. A synchronous network has a known bound on delay, and an asynchronous one has none. In a
+partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a bound holds after an unknown global stabilisation time,
+GST.
 """
 
 from __future__ import annotations
@@ -13,21 +14,21 @@ MILLISECOND = 1_000_000
 SECOND = 1_000 * MILLISECOND
 
 DELAY_BOUND = 10 * MILLISECOND
-"""What a synchronous network, and a partially synchronous one after GST, never exceeds."""
+"""The maximum delay of a synchronous network, and of a partially synchronous one after GST."""
 
 HOLD_BACK = 100 * MILLISECOND
-"""How long a reordering network may hold a message back, unless a bound on delay holds."""
+"""The maximum extra delay of a reordered message, unless a delay bound applies."""
 
 
 class Network:
-    """Asynchronous: delays have no bound. Half of them stay below 2 ms, one in a thousand exceeds 100 ms.
+    """An asynchronous network. Delays are unbounded: half are below 2 ms, and one in a thousand exceeds 100 ms.
 
     Attributes
     ----------
-    loss, duplication, reordering: chances, set by faults.
-    blocked: pairs (sender, receiver) that nothing passes.
-    send_omission, receive_omission: processes that lose this share of what they send, or of what is sent to them.
-    fifo: no message overtakes another one from the same sender to the same receiver.
+    loss, duplication, reordering: probabilities, which faults set.
+    blocked: the pairs (sender, receiver) whose messages are dropped.
+    send_omission, receive_omission: by process, the fraction of its outgoing or incoming messages that it loses.
+    fifo: whether messages between the same sender and receiver keep their order.
     """
 
     def __init__(self, random: Random) -> None:
@@ -42,19 +43,21 @@ class Network:
         self.receive_omission: dict[str, float] = {}
 
     def heal(self) -> None:
-        """Everything passes again, in time."""
+        """Removes all network faults."""
         self.loss = self.duplication = self.reordering = 0.0
         self.blocked.clear()
         self.send_omission.clear()
         self.receive_omission.clear()
 
     def bounds(self) -> Mapping[str, int]:
-        """What the model promises, as the trace declares it."""
+        """The bounds that the model guarantees, as the trace declares them."""
         return {}
 
     def arrivals(self, sender: str, receiver: str, now: int, message: object = None) -> Iterable[int]:
-        """When copies of a message sent now arrive: usually one time, none where it is lost. What it says matters to
-        adversaries only."""
+        """The arrival times of a message sent now: usually one, none if it is lost, two if it is duplicated.
+
+        Only adversarial schedulers look at `message`.
+        """
         if self.blocked and (sender, receiver) in self.blocked:
             return ()
         chance = self.random.random
@@ -68,7 +71,7 @@ class Network:
         if self.duplication and chance() < self.duplication:
             return (arrival, now + self.delay(now))
         if self.fifo:
-            # What is due at one time arrives in the order sent.
+            # Messages that are due at the same time arrive in the order sent.
             arrival = self._latest[sender, receiver] = max(arrival, self._latest.get((sender, receiver), 0))
         return (arrival,)
 
@@ -77,16 +80,16 @@ class Network:
         return chance() < self.send_omission.get(sender, 0.0) or chance() < self.receive_omission.get(receiver, 0.0)
 
     def delay(self, now: int) -> int:
-        """Pareto, shape 1.5 from 1 ms: a heavy tail without an upper end."""
+        """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms, which has an unbounded heavy tail."""
         return int(MILLISECOND * (1.0 - self.random.random()) ** (-1 / 1.5))
 
     def held_back(self, now: int, arrival: int) -> int:
-        """The later arrival of a message that others are to overtake."""
+        """Postpones a message's arrival so that others overtake it."""
         return arrival + int(HOLD_BACK * self.random.random())
 
 
 class Synchronous(Network):
-    """Every delay lies between a tenth of the bound and the bound."""
+    """Every delay is between a tenth of the bound and the bound."""
 
     def bounds(self) -> Mapping[str, int]:
         return {"delay_ns": DELAY_BOUND}
@@ -99,7 +102,7 @@ class Synchronous(Network):
 
 
 class PartiallySynchronous(Network):
-    """Before GST worse than asynchronous; what is sent then arrives by GST plus the bound. From GST on synchronous."""
+    """Synchronous after GST, and erratic before it. Earlier messages arrive by GST plus the bound."""
 
     def __init__(self, random: Random) -> None:
         super().__init__(random)
@@ -111,8 +114,8 @@ class PartiallySynchronous(Network):
     def delay(self, now: int) -> int:
         if now >= self.gst:
             return int(DELAY_BOUND * (0.1 + 0.9 * self.random.random()))
-        wild = int(2 * MILLISECOND * (1.0 - self.random.random()) ** (-1 / 1.1))
-        return min(wild, self.gst + DELAY_BOUND - now)
+        unbounded = int(2 * MILLISECOND * (1.0 - self.random.random()) ** (-1 / 1.1))
+        return min(unbounded, self.gst + DELAY_BOUND - now)
 
     def held_back(self, now: int, arrival: int) -> int:
         if now >= self.gst:
@@ -125,4 +128,4 @@ NETWORKS: Mapping[str, type[Network]] = {
     "async": Network,
     "partial-sync": PartiallySynchronous,
 }
-"""By the names of `tracekit.protocols.NETWORKS`."""
+"""The networks, by their names in `tracekit.protocols.NETWORKS`."""

@@ -1,4 +1,4 @@
-"""What a protocol brings to a run, and the run that is asked for: what every runtime starts from."""
+"""A protocol's design and the plan for one run of it. Every runtime starts from these."""
 
 from __future__ import annotations
 
@@ -19,20 +19,21 @@ Progress = Callable[[int, int], None]
 
 
 MakeNode = Callable[..., Process]
-"""Makes an incarnation of a node, from its name, all nodes' names, its own randomness, and what else it takes."""
+"""Creates an incarnation of a node from its name, all node names, its random generator and any further arguments."""
 
 
 @dataclass(frozen=True)
 class Bug:
-    """A mutant: what it is, how it runs, and what gives it an opportunity. The bug itself is never forced.
+    """A mutant, its implementation, and the conditions that give it a chance to show. The bug is never forced.
 
     Attributes
     ----------
-    node: the node with the bug; None: the bug is not in the nodes.
-    workload: the workload with the bug; None: the bug is not in the clients.
-    faults, ambushes: what the run has to bear unless the caller names faults; None: drawn as for the correct protocol.
-    fifo: whether channels keep their order; None: as in the correct protocol.
-    settings: the protocol's settings under which the bug can show, unless the caller sets them.
+    node: the buggy node, or None if the bug is not in the nodes.
+    workload: the buggy workload, or None if the bug is not in the clients.
+    faults, ambushes: the run's faults, unless the caller names some. With None, they are drawn as for the correct
+        protocol.
+    fifo: whether channels keep their order. None means the same as in the correct protocol.
+    settings: the protocol settings under which the bug can show. The caller's settings override them.
     """
 
     mutant: Mutant
@@ -45,37 +46,37 @@ class Bug:
 
 
 def by_name(*bugs: Bug) -> dict[str, Bug]:
-    """Bugs by their mutants' names."""
+    """Indexes bugs by the names of their mutants."""
     return {bug.mutant.name: bug for bug in bugs}
 
 
 @dataclass(frozen=True)
 class Design:
-    """A protocol as its package declares it; `reference.py` makes of it what tracekit offers.
+    """A protocol as its package declares it. `reference.py` turns it into a `tracekit.protocols.Protocol`.
 
     Attributes
     ----------
-    domain: prefix of the events' names.
+    domain: the prefix of its event names.
     claims: globs of the checks that a correct run passes.
-    not_claimed: those of them that it does not promise under these settings.
-    node: makes a node.
-    workload: what is done with the nodes.
-    bugs: by their mutants' names.
-    tolerates: names of the faults that a correct run has to bear.
-    not_tolerated: those of them that it does not bear under these settings.
-    f: how many of n nodes may be faulty.
-    strategies: what Byzantine nodes may do, by name, where it tolerates some; `settings` then has those of
+    not_claimed: gives the claims that do not apply under the given settings.
+    node: creates a node.
+    workload: creates the workload that drives the nodes.
+    bugs: the bugs, by mutant name.
+    tolerates: the names of the faults that a correct run must tolerate.
+    not_tolerated: gives the faults that it does not tolerate under the given settings.
+    f: gives how many of n nodes may be faulty.
+    strategies: the Byzantine strategies by name, if it tolerates Byzantine nodes. `settings` then includes
         `byzantine.settings`.
-    model: the sequential specification of the clients' operations, where there is one.
-    arguments: what `node` takes beside its name, the names and its randomness, from the run and the node's place.
-    channels: what is declared of them; ``fifo`` also makes the simulated network so.
-    quiescent: whether the run is left alone until nothing moves.
-    bounds: what the protocol supposes of clocks, by name, as the trace declares it.
-    synchronised: whether it supposes that clocks never drift apart, as rounds without messages to begin them do.
-    settings: what else can be chosen, by name.
-    transports: where it runs: a workload that says when it ends runs anywhere.
-    scheduler: who decides when messages arrive, where the network leaves it open; simulated runs only.
-    networks: on which networks its promises rest, the usual one first; on others an assumption of its is broken.
+    model: the sequential specification of the clients' operations, if there is one.
+    arguments: gives the further arguments of `node`, from the simulation and the node's index.
+    channels: the declared channel properties. ``fifo`` also makes the simulated network FIFO.
+    quiescent: whether the run continues without clients or faults until it is idle.
+    bounds: its assumptions about clocks, by name, as the trace declares them.
+    synchronised: whether it assumes that clocks never drift apart, as purely timer-driven rounds do.
+    settings: its further settings, by name.
+    transports: where it can run. A workload that signals its own end can run anywhere.
+    scheduler: wraps the network to control when messages arrive. It applies to simulated runs only.
+    networks: the networks on which its claims hold, default first. Any other network breaks an assumption.
     """
 
     name: str
@@ -92,7 +93,7 @@ class Design:
     f: Callable[[int], int] = lambda nodes: (nodes - 1) // 2
     strategies: Mapping[str, type[Strategy]] = field(default_factory=dict)
     model: str | None = None
-    arguments: Callable[[Simulation, int], Mapping[str, Any]] = lambda simulation, place: {}
+    arguments: Callable[[Simulation, int], Mapping[str, Any]] = lambda simulation, index: {}
     channels: Mapping[str, bool] = field(default_factory=dict)
     quiescent: bool | None = None
     bounds: Mapping[str, int] = field(default_factory=dict)
@@ -105,7 +106,7 @@ class Design:
     minimum_nodes: int = 1
 
     def tolerated(self, settings: Mapping[str, str]) -> Sequence[str]:
-        """The faults that it bears under all of its settings, each set or left at its default."""
+        """The faults that it tolerates under these settings. Missing settings take their defaults."""
         chosen = {name: settings.get(name, setting.default) for name, setting in self.settings.items()}
         excepted = self.not_tolerated(chosen)
         return [fault for fault in self.tolerates if fault not in excepted]
@@ -113,7 +114,7 @@ class Design:
 
 @dataclass(frozen=True)
 class Plan:
-    """One run: what is asked for, of which protocol, with which bug, under which faults."""
+    """One run: the protocol, the requested simulation, the bug and the faults."""
 
     design: Design
     simulation: Simulation
@@ -123,51 +124,51 @@ class Plan:
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """Their names: n1, n2, ..."""
+        """The node names: n1, n2, ..."""
         return tuple(f"n{i + 1}" for i in range(self.simulation.nodes))
 
     @property
     def tolerates(self) -> Sequence[str]:
-        """The faults that the protocol bears under the settings of this run."""
+        """The faults that the protocol tolerates under this run's settings."""
         return self.design.tolerated(self.simulation.settings)
 
     @property
     def fifo(self) -> bool:
-        """Whether no message overtakes another one on its channel."""
+        """Whether channels keep messages in order."""
         if self.bug is not None and self.bug.fifo is not None:
             return self.bug.fifo
         return self.design.channels.get("fifo", False)
 
     @property
     def byzantine(self) -> Mapping[str, str]:
-        """The nodes that do not keep to the protocol, each with the name of its strategy."""
+        """The Byzantine nodes, each with the name of its strategy."""
         if not self.design.strategies:
             return {}
-        found = chosen(self.simulation, self.design.f(self.simulation.nodes), list(self.design.strategies))
-        return {self.nodes[place]: strategy for place, strategy in found.items()}
+        by_index = chosen(self.simulation, self.design.f(self.simulation.nodes), list(self.design.strategies))
+        return {self.nodes[index]: strategy for index, strategy in by_index.items()}
 
     def random(self, purpose: str) -> Random:
-        """Independent randomness for each purpose, so that one more draw here changes nothing there."""
+        """An independent random generator for each purpose, so that an extra draw in one affects no other."""
         return Random(f"{self.simulation.seed}/{purpose}")
 
-    def make_node(self, place: int, random: Random) -> Process:
-        """A new incarnation of a node."""
+    def make_node(self, index: int, random: Random) -> Process:
+        """Creates a new incarnation of a node."""
         make = self.bug.node if self.bug and self.bug.node else self.design.node
-        name, byzantine = self.nodes[place], self.byzantine
-        node = make(name, self.nodes, random, **self.design.arguments(self.simulation, place))
+        name, byzantine = self.nodes[index], self.byzantine
+        node = make(name, self.nodes, random, **self.design.arguments(self.simulation, index))
         if name not in byzantine:
             return node
         partners = [other for other in byzantine if other != name]
         return Byzantine(node, self.design.strategies[byzantine[name]](name, self.nodes, partners, random))
 
     def begin_faults(self, nemesis: Nemesis) -> None:
-        """Byzantine nodes are so from the start; other faults come where there is something to disturb."""
+        """Records the Byzantine nodes, and starts the other faults if the run has any operations."""
         for name, strategy in self.byzantine.items():
             nemesis.note("byzantine", **{"fault.process": name, "fault.strategy": strategy})
         if self.simulation.operations:
             self.schedule.begin(nemesis)
 
     def make_workload(self) -> Workload:
-        """What is done with the nodes."""
+        """Creates the workload."""
         make = self.bug.workload if self.bug and self.bug.workload else self.design.workload
         return make(self.simulation)

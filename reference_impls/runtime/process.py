@@ -1,4 +1,4 @@
-"""Process: the one interface between a protocol and a runtime, be that the simulator or a real machine."""
+"""The interface between a protocol and its runtime, which is either the simulator or a real machine."""
 
 from __future__ import annotations
 
@@ -11,29 +11,29 @@ from reference_impls.runtime.effects import Effect
 
 @dataclass
 class Stable:
-    """What survives a crash: written by `Persist` only, handed to the next incarnation."""
+    """The state that survives a crash. Only `Persist` writes it, and the next incarnation is given it."""
 
     cells: dict[str, Any] = field(default_factory=dict)
     log: list[Any] = field(default_factory=list)
 
     def write(self, cells: Any, log_from: int, entries: Sequence[Any]) -> None:
-        """Carries out a Persist."""
+        """Applies a `Persist`."""
         self.cells.update(cells)
         if log_from:
             self.log[log_from - 1 :] = entries
 
 
 class Process(Protocol):
-    """A pure state machine: no input but its arguments and the randomness it was made with, no output but effects.
+    """A pure state machine. Its only inputs are its arguments and its random generator, and it only returns effects.
 
-    Every incarnation is a new object, so that volatile state is lost at a crash without anybody's help.
+    Every incarnation is a new object, so a crash loses volatile state automatically.
     """
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """The process starts, for the first time or again after a crash; `stable` is what it had persisted."""
+        """Handles the first start, or a restart after a crash. `stable` is what it had persisted."""
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message has arrived; `now_ns` is the process's own clock."""
+        """Handles a message. `now_ns` is the process's own clock."""
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A timer that the process set has run out."""
+        """Handles an expired timer."""

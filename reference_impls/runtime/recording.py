@@ -1,6 +1,6 @@
-"""Recording: keeps each process's logical clocks and turns what happens into rows of a trace.
+"""Keeps each process's logical clocks and turns its events into rows of a trace.
 
-The clocks belong to the recorder and not to the process, so a crash does not set them back.
+The clocks belong to the recorder and not to the process, so a crash does not reset them.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from tracekit.trace.trace import Trace
 
 
 class Clocks:
-    """A process's Lamport clock (Lamport 1978) and vector clock (Fidge 1988, Mattern 1989), 1 at its first event."""
+    """A process's Lamport clock (Lamport 1978) and vector clock (Fidge 1988, Mattern 1989). The first event is 1."""
 
     __slots__ = ("index", "lamport", "vector")
 
@@ -30,12 +30,12 @@ class Clocks:
         self.vector = [0] * (index + 1)
 
     def tick(self) -> None:
-        """An event happens."""
+        """Advances both clocks for an event."""
         self.lamport += 1
         self.vector[self.index] += 1
 
     def merge(self, lamport: int, vector: Sequence[int]) -> None:
-        """A message is received that was sent at these clocks; its own event still has to tick."""
+        """Merges the clocks of a received message. The receive event must still call `tick`."""
         if lamport > self.lamport:
             self.lamport = lamport
         own = self.vector
@@ -45,19 +45,19 @@ class Clocks:
         self.vector = [a if a > b else b for a, b in zip(own, vector, strict=False)] + own[len(vector) :]  # noqa: FURB136
 
 
-class Texts:
-    """Texts as codes, in order of appearance."""
+class StringColumn:
+    """A dictionary-encoded column of strings, with codes in order of first appearance."""
 
     def __init__(self) -> None:
         self.codes: dict[str, int] = {}
         self.rows = array("i")
 
     def add(self, text: str | None) -> None:
-        """The next row's text."""
+        """Appends the next row's string."""
         self.rows.append(-1 if text is None else self.codes.setdefault(text, len(self.codes)))
 
     def column(self) -> Column:
-        """All rows."""
+        """The finished column."""
         values = np.array(self.rows, np.int32)
         texts = from_values(list(self.codes))
         assert isinstance(texts, Column)
@@ -67,20 +67,20 @@ class Texts:
 class Recording:
     """The rows of one run.
 
-    What every row has goes into arrays, one a column, which takes a third of the memory of a builder's lists; the
-    domains' fields, which few rows have, go into the builder.
+    Fields that every row has go into one array per column, which takes a third of the memory of a builder's lists. The
+    protocol's sparse fields go into the builder.
     """
 
     def __init__(self) -> None:
         self.builder = TraceBuilder()
         self.processes: list[str] = []
-        self.process, self.name = Texts(), Texts()
+        self.process, self.name = StringColumn(), StringColumn()
         self.kind = array("i")
         self.time_ns, self.true_time_ns, self.lamport = array("q"), array("q"), array("q")
         self.vclock, self.components = array("q"), array("q")
 
     def join(self, process: str) -> Clocks:
-        """A further process, with the next component of all vector clocks."""
+        """Registers a process, and gives it the next component of the vector clocks."""
         self.processes.append(process)
         return Clocks(len(self.processes) - 1)
 
@@ -94,7 +94,7 @@ class Recording:
         true_time_ns: int,
         fields: Mapping[str, Any],
     ) -> None:
-        """One event at a process. Its clocks tick."""
+        """Records one event of a process, and ticks its clocks."""
         clocks.tick()
         self._row(process, kind, name, true_time_ns, fields)
         self.time_ns.append(time_ns)
@@ -103,7 +103,7 @@ class Recording:
         self.components.append(len(clocks.vector))
 
     def fault(self, name: str, true_time_ns: int, fields: Mapping[str, Any]) -> None:
-        """Something that the environment did; outside all logical clocks."""
+        """Records a fault. Faults are outside all logical clocks."""
         self._row(NEMESIS, "fault", name, true_time_ns, fields)
         self.time_ns.append(0)
         self.lamport.append(0)
@@ -120,7 +120,7 @@ class Recording:
         return len(self.builder)
 
     def trace(self, run: Run) -> Trace:
-        """Everything recorded, with what is declared about it."""
+        """Builds the trace from the rows and the run's declarations."""
         self.builder.processes = tuple(self.processes)
         self.builder.run = run
         kinds = np.array(self.kind, np.int32)
@@ -139,7 +139,7 @@ class Recording:
             "vclock": ListColumn(offsets, Column(_int64(self.vclock)), events),
         }
         if (kinds == Kind.INVOKE).any():
-            # Where all operations are reads that returned nothing, their values are recorded all the same.
+            # The value column must exist even if every operation is a read that returned nothing.
             columns["value"] = Column(np.zeros(len(self), np.int64), np.zeros(len(self), np.bool_))
         return self.builder.build(at="simulator", columns=columns)
 

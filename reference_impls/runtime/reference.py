@@ -1,4 +1,4 @@
-"""Makes of a protocol's design what tracekit offers: its description, and a function that runs it."""
+"""Turns a protocol's design into what tracekit offers: a description, and a function that runs it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tracekit.trace.trace import Trace
 
 
 def protocol_of(design: Design) -> Protocol:
-    """The design as tracekit offers it."""
+    """Converts a design to the form that tracekit uses."""
     return Protocol(
         name=design.name,
         summary=design.summary,
@@ -39,19 +39,19 @@ def protocol_of(design: Design) -> Protocol:
 
 
 def simulate(design: Design, simulation: Simulation, progress: Progress | None = None) -> Trace:
-    """A run of the protocol with its workload.
+    """Runs the protocol with its workload.
 
     Raises
     ------
-    TracekitError: TK401 to TK408, see `validate` and `plan_of`; over TCP also TK409 and TK410, see `run_processes`.
+    TracekitError: TK401 to TK408 (see `validate` and `plan_of`), and over TCP TK409 and TK410 (see `run_processes`).
     """
     validate(design, simulation)
     plan = plan_of(design, simulation, progress)
     return RUNTIMES[simulation.transport](plan)
 
 
-def simulated(plan: Plan) -> Trace:
-    """In the simulator."""
+def run_simulated(plan: Plan) -> Trace:
+    """Runs a plan in the simulator."""
     cluster = Cluster(plan)
     recording = cluster.run()
     return recording.trace(
@@ -64,8 +64,8 @@ def simulated(plan: Plan) -> Trace:
     )
 
 
-def over_tcp(plan: Plan) -> Trace:
-    """As real processes. No bound on delay is declared: the network's model holds, and the machine adds to it."""
+def run_over_tcp(plan: Plan) -> Trace:
+    """Runs a plan as real processes. No delay bound is declared, because the machine adds to the model's delays."""
     from reference_impls.runtime.tcp.run import run_processes
 
     trace, nemesis = run_processes(plan)
@@ -78,16 +78,16 @@ def over_tcp(plan: Plan) -> Trace:
     return replace(trace, run=run)
 
 
-RUNTIMES: Mapping[str, Callable[[Plan], Trace]] = {"sim": simulated, "tcp": over_tcp}
-"""By the names of `tracekit.protocols.TRANSPORTS`."""
+RUNTIMES: Mapping[str, Callable[[Plan], Trace]] = {"sim": run_simulated, "tcp": run_over_tcp}
+"""The runtimes, by their names in `tracekit.protocols.TRANSPORTS`."""
 
 
 def plan_of(design: Design, simulation: Simulation, progress: Progress | None = None) -> Plan:
-    """Settings and faults as they will be: what a mutant needs stands in for what the caller did not choose.
+    """Resolves the settings and faults of a run. A mutant's own choices fill in what the caller left open.
 
     Raises
     ------
-    TracekitError: TK403 and TK406 from `schedule_of`, TK408 for a fault that the transport cannot have.
+    TracekitError: TK403 and TK406 from `schedule_of`; TK408 for a fault that the transport cannot inject.
     """
     bug = design.bugs[simulation.mutant] if simulation.mutant else None
     defaults = {name: setting.default for name, setting in design.settings.items()}
@@ -103,7 +103,7 @@ def plan_of(design: Design, simulation: Simulation, progress: Progress | None = 
 
 
 def possible_faults(transport: str, names: Iterable[str]) -> tuple[str, ...]:
-    """Which of these faults can be brought about there."""
+    """Those of the named faults that the transport can inject."""
     return tuple(name for name in names if transport == "sim" or not FAULTS[name].simulated)
 
 
@@ -121,7 +121,7 @@ def _refuse_impossible(transport: str, schedule: Schedule) -> None:
 
 
 def declared(plan: Plan) -> Run:
-    """What the trace says of the run beside its events, as far as it is known before."""
+    """The trace's declarations, as far as they are known before the run."""
     design, simulation = plan.design, plan.simulation
     return Run(
         system=f"{design.name}, reference implementation{f', mutant {simulation.mutant}' if plan.bug else ''}",
@@ -143,15 +143,17 @@ def declared(plan: Plan) -> Run:
 
 
 def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
-    """What the run bore and the protocol does not claim to bear."""
+    """The conditions of the run that the protocol does not claim to tolerate."""
     name, f = plan.design.name, plan.design.f(plan.simulation.nodes)
     tolerated = plan.tolerates
-    told = [f"{kind}: {name} does not claim to tolerate it" for kind in nemesis.happened if kind not in tolerated]
+    broken = [f"{kind}: {name} does not claim to tolerate it" for kind in nemesis.happened if kind not in tolerated]
     network, described = plan.simulation.network, f"{plan.simulation.network} network"
     if plan.simulation.transport != "sim":
         network, described = "async", "network of real processes, where delays have no bound"
     if network not in plan.design.networks:
-        told.append(f"{described}: {name} needs one that is {' or '.join(plan.design.networks)}")
+        broken.append(f"{described}: {name} needs one that is {' or '.join(plan.design.networks)}")
     if "crash" in tolerated and nemesis.most_down > max(f, 1):
-        told.append(f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; {name} tolerates {f}")
-    return tuple(told)
+        broken.append(
+            f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; {name} tolerates {f}"
+        )
+    return tuple(broken)

@@ -1,7 +1,7 @@
-"""Which faults a run gets: kinds by name, drawn from the seed, or one by one from a file.
+"""Selects the faults of a run: kinds by name, kinds drawn from the seed, or individual faults from a file.
 
-A file is TOML, one table a fault, as in `SCHEDULE`. `for` may be left out: the fault lasts until the clients are done.
-Which other keys a fault takes is in its `needs`.
+A file is TOML with one table per fault, as in `SCHEDULE`. Without `for`, a fault lasts until the clients are done. A
+fault's `needs` lists its other keys.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ at = "1s"
 fault = "crash"
 process = "n2"
 """
-"""An example of a file."""
+"""An example schedule file."""
 
 UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000}
 NEMESIS = "nemesis"
-"""What stands for the default, faults drawn from the seed, where a name has to be given."""
+"""The name for the default, which draws faults from the seed."""
 
 
 @dataclass(frozen=True)
 class Scripted:
-    """A fault at its time; `for_ns` 0: until the clients are done."""
+    """A fault at a fixed time. If `for_ns` is 0, it lasts until the clients are done."""
 
     at_ns: int
     fault: str
@@ -52,9 +52,9 @@ class Schedule:
 
     Attributes
     ----------
-    names: kinds that come at random, or that are there all the time.
-    script: single ones, each at its time.
-    ambushes: crashes and partitions just after events.
+    names: kinds of fault that occur at random, or that last for the whole run.
+    script: individual faults at fixed times.
+    ambushes: crashes and partitions that events trigger.
     """
 
     names: tuple[str, ...] = ()
@@ -63,29 +63,29 @@ class Schedule:
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """Every kind of fault in it, in the order of the schedule."""
+        """Every kind of fault in the schedule, in order of first mention."""
         ambushes = (ambush.fault for ambush in self.ambushes)
         return tuple(dict.fromkeys([*self.names, *(entry.fault for entry in self.script), *ambushes]))
 
     @property
     def delays(self) -> bool:
-        """Whether something arrives later than the network promises."""
+        """Whether a message may arrive later than the network promises."""
         return any(FAULTS[kind].delays for kind in self.kinds)
 
     def begin(self, nemesis: Nemesis) -> None:
-        """Sets the nemesis to work."""
+        """Hands the schedule to the nemesis."""
         nemesis.begin(self.names, self.ambushes)
         for entry in self.script:
             nemesis.world.later(
-                entry.at_ns, lambda entry=entry: nemesis.bring(entry.fault, entry.step, entry.for_ns)  # type: ignore[misc]  # bound at once
+                entry.at_ns, lambda entry=entry: nemesis.inject(entry.fault, entry.step, entry.for_ns)  # type: ignore[misc]  # bound at once
             )  # fmt: skip
 
     def check(self, names: Collection[str]) -> None:
-        """Whether all processes that it names are at risk.
+        """Checks that the script names only processes that are at risk.
 
         Raises
         ------
-        TracekitError: TK406 where one is not.
+        TracekitError: TK406 if it names another.
         """
         for entry in self.script:
             for name in (entry.step.process, *(name for group in entry.step.groups for name in group)):
@@ -99,15 +99,15 @@ class Schedule:
 
 
 def schedule_of(simulation: Simulation, tolerated: Collection[str]) -> Schedule:
-    """The faults that a run was asked to get; where nothing was said, some of those tolerated.
+    """The requested faults of a run. By default, some of the tolerated ones are drawn.
 
     Raises
     ------
-    TracekitError: TK403 for a fault that does not exist, TK406 for a file that is no schedule.
+    TracekitError: TK403 for an unknown fault; TK406 for a file that is not a schedule.
     """
     asked = simulation.faults
     if asked is None or asked == (NEMESIS,):
-        return Schedule(drawn(simulation.seed, tolerated))
+        return Schedule(draw_faults(simulation.seed, tolerated))
     if len(asked) == 1 and asked[0].endswith(".toml"):
         return Schedule(script=from_file(Path(asked[0])))
     for name in asked:
@@ -116,8 +116,8 @@ def schedule_of(simulation: Simulation, tolerated: Collection[str]) -> Schedule:
     return Schedule(tuple(dict.fromkeys(asked)))
 
 
-def drawn(seed: int, tolerated: Iterable[str]) -> tuple[str, ...]:
-    """Two to four of the faults tolerated, drawn from the seed."""
+def draw_faults(seed: int, tolerated: Iterable[str]) -> tuple[str, ...]:
+    """Draws two to four of the tolerated faults from the seed."""
     names = list(tolerated)
     random = Random(f"{seed}/fault names")
     count = min(len(names), random.randint(2, 4))
@@ -125,11 +125,11 @@ def drawn(seed: int, tolerated: Iterable[str]) -> tuple[str, ...]:
 
 
 def from_file(path: Path) -> tuple[Scripted, ...]:
-    """The schedule of a file, in order of time.
+    """Reads a schedule file, and sorts its faults by time.
 
     Raises
     ------
-    TracekitError: TK406 where it cannot be read, is no TOML or no schedule; TK403 for a fault that does not exist.
+    TracekitError: TK406 if it is unreadable, not TOML or not a schedule; TK403 for an unknown fault.
     """
     try:
         content = tomllib.loads(path.read_text(encoding="utf-8"))
@@ -144,11 +144,11 @@ def from_file(path: Path) -> tuple[Scripted, ...]:
             found=f"keys {', '.join(content) or '(none)'}",
             want='tables [[fault]] with at = "300ms", fault = "crash", process = "n1", for = "1s"',
         )
-    script = [_scripted(entry, f"{path}, fault {place}") for place, entry in enumerate(entries, 1)]
+    script = [_parse_entry(entry, f"{path}, fault {number}") for number, entry in enumerate(entries, 1)]
     return tuple(sorted(script, key=lambda entry: entry.at_ns))
 
 
-def _scripted(entry: Mapping[str, Any], at: str) -> Scripted:
+def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     name = str(entry.get("fault") or "")
     if not name:
         raise TracekitError(
@@ -189,20 +189,20 @@ def _unknown(name: str, at: str) -> TracekitError:
     )
 
 
-def _wrong(key: str, value: object, want: str, at: str) -> TracekitError:
+def _invalid(key: str, value: object, want: str, at: str) -> TracekitError:
     return TracekitError("TK406", f"{key} has no meaning", at=at, found=repr(value)[:80], want=want)
 
 
 def _text(value: object, key: str, at: str) -> str:
     if not isinstance(value, str):
-        raise _wrong(key, value, 'the name of a process, "n1"', at)
+        raise _invalid(key, value, 'the name of a process, "n1"', at)
     return value
 
 
 def _groups(value: object, at: str) -> tuple[tuple[str, ...], ...]:
     groups: list[Any] = value if isinstance(value, list) else [None]
     if not all(isinstance(group, list) and all(isinstance(name, str) for name in group) for group in groups):
-        raise _wrong("groups", value, 'lists of names of processes, [["n1"], ["n2", "n3"]]', at)
+        raise _invalid("groups", value, 'lists of names of processes, [["n1"], ["n2", "n3"]]', at)
     return tuple(tuple(group) for group in groups)
 
 
@@ -210,15 +210,15 @@ def _rate(value: object, at: str) -> float | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 100:
-        raise _wrong("rate", value, "a share of messages, 0.1, or the rate of a clock, 1.05", at)
+        raise _invalid("rate", value, "a share of messages, 0.1, or the rate of a clock, 1.05", at)
     return float(value)
 
 
 def _time(value: object, key: str, at: str) -> int:
-    """``300ms``, ``-1.5s``; ns."""
+    """Parses a duration such as ``300ms`` or ``-1.5s`` into nanoseconds."""
     text = value if isinstance(value, str) else ""
     number = text.rstrip("numsh ")
     try:
         return int(float(number) * UNITS[text[len(number) :].strip()])
     except (KeyError, ValueError, OverflowError):
-        raise _wrong(key, value, 'a time with its unit, "300ms"', at) from None
+        raise _invalid(key, value, 'a time with its unit, "300ms"', at) from None

@@ -1,4 +1,4 @@
-"""Whether a simulation can be run, and the command that makes it again."""
+"""Validates a simulation, and builds the command that reproduces it."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from tracekit.protocols import Simulation
 
 
 def validate(design: Design, simulation: Simulation) -> None:
-    """Refuses what cannot be run.
+    """Rejects a simulation that cannot be run.
 
     Raises
     ------
-    TracekitError: TK401 too few nodes, TK402 unknown network or transport, TK404 unknown mutant, TK405 a number of
-        clients or operations that makes no workload, TK407 unknown setting or value of one.
+    TracekitError: TK401 for too few nodes, TK402 for an unknown network or transport, TK404 for an unknown mutant,
+        TK405 for an invalid number of clients or operations, and TK407 for an unknown setting or value.
     """
     if simulation.nodes < design.minimum_nodes:
         raise TracekitError(
@@ -27,10 +27,10 @@ def validate(design: Design, simulation: Simulation) -> None:
             found=str(simulation.nodes),
             want=f"{design.minimum_nodes} or more",
         )
-    _known("TK402", "network", simulation.network, NETWORKS, "--network")
-    _known("TK402", f"transport of {design.name}", simulation.transport, design.transports, "--transport")
+    _require_known("TK402", "network", simulation.network, NETWORKS, "--network")
+    _require_known("TK402", f"transport of {design.name}", simulation.transport, design.transports, "--transport")
     if simulation.mutant is not None:
-        _known("TK404", f"mutant of {design.name}", simulation.mutant, design.bugs, "--mutant")
+        _require_known("TK404", f"mutant of {design.name}", simulation.mutant, design.bugs, "--mutant")
     if simulation.clients < 1 or simulation.operations < 0:
         raise TracekitError(
             "TK405",
@@ -40,11 +40,11 @@ def validate(design: Design, simulation: Simulation) -> None:
             want="1 client or more, 0 operations or more",
         )
     for name, value in simulation.settings.items():
-        _known("TK407", f"setting of {design.name}", name, design.settings, "settings")
-        _known("TK407", f"value of {name}", value, design.settings[name].values, f"--{name}")
+        _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
+        _require_known("TK407", f"value of {name}", value, design.settings[name].values, f"--{name}")
 
 
-def _known(code: str, what: str, name: str, known: Collection[str], at: str) -> None:
+def _require_known(code: str, what: str, name: str, known: Collection[str], at: str) -> None:
     if name in known:
         return
     near = nearest(name, known)
@@ -58,7 +58,7 @@ def _known(code: str, what: str, name: str, known: Collection[str], at: str) -> 
 
 
 def command(design: Design, simulation: Simulation, bug: Bug | None) -> str:
-    """The command that makes the same run again; options that have their default are left out."""
+    """The command that reproduces the run. Options with their default value are omitted."""
     options: Mapping[str, tuple[object, object]] = {
         "--network": (simulation.network, design.networks[0]),
         "--transport": (simulation.transport, "sim"),
@@ -72,12 +72,12 @@ def command(design: Design, simulation: Simulation, bug: Bug | None) -> str:
         if value != default:
             words += option, str(value)
     for name, setting in design.settings.items():
-        usual = bug.settings.get(name, setting.default) if bug else setting.default
-        if simulation.settings.get(name, usual) != usual:
+        default = bug.settings.get(name, setting.default) if bug else setting.default
+        if simulation.settings.get(name, default) != default:
             words += f"--{name}", simulation.settings[name]
     return shlex.join([*words, "-o", "run.parquet"])
 
 
 def coverage(processes: Sequence[str]) -> Mapping[str, Mapping[str, bool]]:
-    """A simulator records every event of every process."""
+    """Declares full coverage, because the simulator records every event of every process."""
     return {process: {"start": True, "end": True} for process in processes}

@@ -1,4 +1,4 @@
-"""A deterministic discrete-event simulator: processes, their network, their clocks and their crashes, on one heap."""
+"""A deterministic discrete-event simulator of processes, their network, their clocks and their crashes."""
 
 from __future__ import annotations
 
@@ -23,19 +23,19 @@ from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Process, Stable
 from reference_impls.runtime.recording import Recording
 
-NEVER = 1 << 62
+NO_END_NS = 1 << 62
 
 
 class Host:
-    """A simulated machine with one process on it.
+    """A simulated machine that runs one process.
 
     Attributes
     ----------
-    up, done: whether its process runs, and whether it has ended by itself.
-    rate, offset_ns: its physical clock shows C(t) = rate * t + offset at true time t.
-    service_ns: time that it needs for a step; a slow machine's messages queue up.
-    deadlines: its timers, by name, in true time.
-    pending: when the heap entry of each timer is due; never later than the deadline.
+    up, done: whether its process is running, and whether it has finished.
+    rate, offset_ns: its physical clock reads C(t) = rate * t + offset at true time t.
+    service_ns: the time that one step takes. Messages queue up at a slow machine.
+    deadlines: when each timer expires, in true time.
+    pending: when each timer's heap entry is due. This is never later than its deadline.
     """
 
     def __init__(self, name: str, make: Callable[[], Process], recording: Recording) -> None:
@@ -55,12 +55,12 @@ class Host:
         self.pending: dict[str, int] = {}
 
     def clock(self, now: int) -> int:
-        """The process's own physical clock."""
+        """Reads the host's physical clock at the true time `now`."""
         return int(self.rate * now) + self.offset_ns
 
 
 class Envelope:
-    """A message on its way, with the clocks of its send."""
+    """A message in flight, with the logical clocks of its send."""
 
     __slots__ = ("fields", "id", "lamport", "message", "sender", "vector")
 
@@ -78,11 +78,11 @@ class Simulator:
 
     Attributes
     ----------
-    now: true time, ns.
-    end: nothing happens after it.
-    on_completed: called with the number of operations completed, after each.
-    on_done: called when a process ends by itself.
-    on_event: called after an event of a given name, with its host; for whoever lies in wait for it.
+    now: the true time in ns.
+    end: the time after which nothing happens.
+    on_completed: called after each operation completes, with the number completed so far.
+    on_done: called when a process finishes.
+    on_event: by event name, a function that is called with the host after each such event.
     """
 
     def __init__(self, network: Network, recording: Recording, domain: str) -> None:
@@ -90,7 +90,7 @@ class Simulator:
         self.recording = recording
         self.domain = domain
         self.now = 0
-        self.end = NEVER
+        self.end = NO_END_NS
         self.completed = 0
         self.on_completed: Callable[[int], None] = lambda completed: None
         self.hosts: dict[str, Host] = {}
@@ -98,29 +98,30 @@ class Simulator:
         self.on_event: dict[str, Callable[[Host], None]] = {}
         self._heap: list[tuple[int, int, Callable[[Any, Any], None], Any, Any]] = []
         self._pushed = 0
-        self._entry = 0  # number of the entry that is being carried out
-        self._put_off: set[int] = set()  # entries that wait until their host is no longer busy
+        self._entry = 0  # the number of the entry that is being executed
+        self._deferred: set[int] = set()  # entries that wait for a busy host
         self._messages = 0
 
     def add(self, host: Host) -> None:
-        """A further host; it starts now."""
+        """Adds a host and starts it immediately."""
         self.hosts[host.name] = host
         self.at(self.now, self.start, host)
 
     def at(self, time: int, action: Callable[[Any, Any], None], first: Any = None, second: Any = None) -> None:
-        """Calls `action(first, second)` at a time; what is due at one time happens in the order it was asked for."""
+        """Schedules `action(first, second)`. Actions that are due at the same time run in the order scheduled."""
         self._pushed += 1
         heappush(self._heap, (time, self._pushed, action, first, second))
 
     def last_arrival(self) -> int:
-        """When the last of the messages that are under way now arrives; now where none is."""
+        """When the last message in flight arrives, or the current time if there is none."""
         return max((time for time, _, action, *_ in self._heap if action == self._deliver), default=self.now)
 
     def run(self) -> None:
         """Runs to the end.
 
-        Rows are kept for the whole run and hold no cycles; the cyclic collector would walk them again and again, a
-        quarter of all time. So it rests meanwhile.
+        The cyclic garbage collector is disabled meanwhile. Rows live for the whole run and contain no cycles, and
+        scanning them
+        repeatedly would take a quarter of the time.
         """
         heap = self._heap
         collecting = gc.isenabled()
@@ -134,30 +135,30 @@ class Simulator:
                 gc.enable()
 
     def start(self, host: Host, _: object = None) -> None:
-        """First start, or restart after a crash: a new process that knows what was made stable and nothing else."""
-        again = host.started
-        if again:
+        """Starts or restarts a host. A restart creates a new process that knows only the stable state."""
+        is_restart = host.started
+        if is_restart:
             host.process = host.make()
         host.up = host.started = True
         host.busy_until = self.now
-        self._perform(host, "restart" if again else "internal", host.process.on_start(host.stable), None)
+        self._perform(host, "restart" if is_restart else "internal", host.process.on_start(host.stable), None)
 
     def crash(self, host: Host) -> None:
-        """The process stops; volatile state and timers are gone, and what arrives while it is down is lost."""
+        """Crashes a host. It loses its volatile state, its timers and any message that arrives while it is down."""
         host.up = False
         host.deadlines.clear()
-        self._row(host, "crash", f"{self.domain}.crash", {})
+        self._record(host, "crash", f"{self.domain}.crash", {})
 
     def _deliver(self, host: Host, envelope: Envelope) -> None:
         if not host.up or (self.network.blocked and (envelope.sender, host.name) in self.network.blocked):
             return
-        if self._busy(host, self._deliver, envelope):
+        if self._defer_if_busy(host, self._deliver, envelope):
             return
         effects = host.process.on_message(host.clock(self.now), envelope.sender, envelope.message)
         self._perform(host, "receive", effects, envelope)
 
     def _expire(self, host: Host, name: str) -> None:
-        """A timer's heap entry is due. The timer may have been moved or cancelled since."""
+        """Handles a timer's heap entry. The timer may have been moved or cancelled in the meantime."""
         if host.pending.get(name) != self.now:
             return
         del host.pending[name]
@@ -166,33 +167,33 @@ class Simulator:
             return
         if deadline > self.now:
             self._arm(host, name, deadline)
-        elif self._busy(host, self._expire, name):
+        elif self._defer_if_busy(host, self._expire, name):
             host.pending[name] = host.busy_until
         else:
             del host.deadlines[name]
             self._perform(host, "internal", host.process.on_timer(host.clock(self.now), name), None)
 
-    def _busy(self, host: Host, action: Callable[[Any, Any], None], what: Any) -> bool:
-        """Puts the action off where the host still works at an earlier one; else begins it."""
+    def _defer_if_busy(self, host: Host, action: Callable[[Any, Any], None], what: Any) -> bool:
+        """Defers the action and returns True if the host is busy. Otherwise the host starts working on it."""
         if host.busy_until > self.now:
-            self._put_off_until(host.busy_until, action, host, what)
+            self._defer_until(host.busy_until, action, host, what)
             return True
-        self._put_off.discard(self._entry)
+        self._deferred.discard(self._entry)
         if host.service_ns:
             host.busy_until = self.now + host.service_ns
         return False
 
-    def _put_off_until(self, time: int, action: Callable[[Any, Any], None], host: Host, what: Any) -> None:
-        """What is put off once more keeps its number, and so its place before what came later: a paused slow host."""
+    def _defer_until(self, time: int, action: Callable[[Any, Any], None], host: Host, what: Any) -> None:
+        """An entry that is deferred again keeps its number, so it stays ahead of later ones at a paused, slow host."""
         number = self._entry
-        if number not in self._put_off:
+        if number not in self._deferred:
             self._pushed += 1
             number = self._pushed
-            self._put_off.add(number)
+            self._deferred.add(number)
         heappush(self._heap, (time, number, action, host, what))
 
     def _arm(self, host: Host, name: str, deadline: int) -> None:
-        """One heap entry a timer: moving a timer to a later time costs nothing until the entry is due."""
+        """Sets a timer. It has one heap entry, so postponing it costs nothing until that entry is due."""
         host.deadlines[name] = deadline
         due = host.pending.get(name)
         if due is None or due > deadline:
@@ -200,8 +201,8 @@ class Simulator:
             self.at(deadline, self._expire, host, name)
 
     def _perform(self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None) -> None:
-        """Carries out a step; see `effects` for how its rows come about."""
-        told = False  # whether the row of the cause is written
+        """Performs a step. `effects` explains how it becomes rows."""
+        cause_recorded = False
         for effect in effects:
             if isinstance(effect, SetTimer):
                 self._arm(host, effect.name, self.now + int(effect.delay_ns / host.rate))
@@ -212,34 +213,34 @@ class Simulator:
             if isinstance(effect, CancelTimer):
                 host.deadlines.pop(effect.name, None)
                 continue
-            if not told:
-                told = True
+            if not cause_recorded:
+                cause_recorded = True
                 if isinstance(effect, Note) and (envelope is None or not effect.name):
-                    self._cause(host, kind, envelope, effect)
+                    self._record_cause(host, kind, envelope, effect)
                     continue
                 if envelope is not None:
-                    self._cause(host, kind, envelope, _NOTHING)
+                    self._record_cause(host, kind, envelope, _EMPTY_NOTE)
             if isinstance(effect, (Send, Reply)):
                 self._send(host, effect.to, effect.message)
             elif isinstance(effect, Note):
-                self._row(host, "internal", effect.name or None, effect.fields)
+                self._record(host, "internal", effect.name or None, effect.fields)
             elif isinstance(effect, Operation):
-                self._operation(host, effect)
+                self._record_operation(host, effect)
             else:
                 host.up, host.done = False, True
                 self.on_done(host)
-        if not told and envelope is not None:
-            self._cause(host, kind, envelope, _NOTHING)
+        if not cause_recorded and envelope is not None:
+            self._record_cause(host, kind, envelope, _EMPTY_NOTE)
 
-    def _cause(self, host: Host, kind: str, envelope: Envelope | None, note: Note) -> None:
+    def _record_cause(self, host: Host, kind: str, envelope: Envelope | None, note: Note) -> None:
         if envelope is None:
-            self._row(host, kind, note.name, note.fields)
+            self._record(host, kind, note.name, note.fields)
             return
         host.clocks.merge(envelope.lamport, envelope.vector)
         fields = {"message": envelope.id, "peer": envelope.sender, **envelope.fields, **note.fields}
-        self._row(host, kind, envelope.message.event, fields)
+        self._record(host, kind, envelope.message.event, fields)
 
-    def _row(self, host: Host, kind: str, name: str | None, fields: Mapping[str, Any]) -> None:
+    def _record(self, host: Host, kind: str, name: str | None, fields: Mapping[str, Any]) -> None:
         self.recording.event(host.name, host.clocks, kind, name, host.clock(self.now), self.now, fields)
         if kind != "send" and name in self.on_event:
             self.on_event[name](host)
@@ -247,21 +248,21 @@ class Simulator:
     def _send(self, host: Host, to: str, message: Message) -> None:
         self._messages += 1
         envelope = Envelope(self._messages, host.name, message, 0, host.clocks.vector)
-        self._row(host, "send", message.event, {"message": envelope.id, "peer": to, **envelope.fields})
+        self._record(host, "send", message.event, {"message": envelope.id, "peer": to, **envelope.fields})
         envelope.lamport = host.clocks.lamport
         envelope.vector = host.clocks.vector.copy()
         receiver = self.hosts[to]
         for arrival in self.network.arrivals(host.name, to, self.now, message):
             self.at(arrival, self._deliver, receiver, envelope)
 
-    def _operation(self, host: Host, operation: Operation) -> None:
+    def _record_operation(self, host: Host, operation: Operation) -> None:
         kind, op, f, key, value, server = operation
-        told = {"txn": value and json.loads(value)} if f == "txn" else {"key": key, "value": value}
-        fields = {"op": op, "f": f, **told}
-        self._row(host, kind, None, fields if server is None else {**fields, "replica.server": server})
+        arguments = {"txn": value and json.loads(value)} if f == "txn" else {"key": key, "value": value}
+        fields = {"op": op, "f": f, **arguments}
+        self._record(host, kind, None, fields if server is None else {**fields, "replica.server": server})
         if kind != "invoke":
             self.completed += 1
             self.on_completed(self.completed)
 
 
-_NOTHING = Note({})
+_EMPTY_NOTE = Note({})

@@ -1,6 +1,6 @@
-"""World: what faults act on, and Stage: what a workload acts on. The simulator is one, real processes are another.
+"""The interfaces that faults act on (`World`) and that a workload acts on (`Stage`).
 
-So the same schedule of faults and the same clients run in both.
+Both the simulator and the TCP runtime implement them, so the same fault schedules and clients run in either.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ from tracekit.protocols import Simulation
 
 
 class World(Protocol):
-    """What faults act on. Processes go by their names.
+    """What faults act on. Processes are identified by name.
 
     Attributes
     ----------
     nodes: the processes that run the protocol.
-    at_risk: whom faults may strike: the nodes, and those clients of which the protocol has to bear as much.
-    network: delays, and what does not pass.
+    at_risk: the processes that faults may hit: the nodes, and any clients whose failures the protocol must tolerate.
+    network: decides delays and losses.
     """
 
     nodes: Sequence[str]
@@ -29,28 +29,28 @@ class World(Protocol):
     network: Network
 
     def later(self, delay_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after so much true time."""
+        """Calls `action` after `delay_ns` of true time."""
 
     def is_up(self, name: str) -> bool:
-        """Whether the process runs."""
+        """Whether the process is running."""
 
     def crash(self, name: str, keep: bool = True) -> None:
-        """The process stops; with `keep` its next incarnation finds what was made stable, without it finds nothing."""
+        """Crashes the process. Its stable state survives only with `keep`."""
 
     def restart(self, name: str) -> None:
-        """A crashed process starts again."""
+        """Restarts a crashed process."""
 
     def pause(self, name: str, for_ns: int) -> None:
-        """The process stands still and then goes on; what arrives and what falls due meanwhile waits for it."""
+        """Suspends the process for a while. Messages and timers that fall due meanwhile wait for it."""
 
     def slow(self, name: str, service_ns: int) -> None:
-        """From now on every step takes the process so long; 0: as fast as ever."""
+        """Makes every further step of the process take `service_ns`. 0 restores full speed."""
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Changes the rate of a process's clock (None: it stays), and sets it on by so much."""
+        """Changes the rate of a process's clock, unless `rate` is None, and steps the clock by `by_ns`."""
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:
-        """Records what was done, as a fault event."""
+        """Records a fault event."""
 
     def on_event(self, name: str, action: Callable[[str], None]) -> None:
         """Calls `action` with the process, after each event of this name."""
@@ -61,7 +61,7 @@ class Stage(Protocol):
 
     Attributes
     ----------
-    simulation: what was asked for.
+    simulation: the requested run.
     nodes: the processes that run the protocol.
     """
 
@@ -69,41 +69,41 @@ class Stage(Protocol):
     nodes: Sequence[str]
 
     def random(self, purpose: str) -> Random:
-        """Independent randomness for each purpose, so that one more draw here changes nothing there."""
+        """An independent random generator for each purpose, so that an extra draw in one affects no other."""
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
-        """Starts a process beside the nodes; faults strike it where it is `at_risk`."""
+        """Starts a process in addition to the nodes. Faults hit it only if it is `at_risk`."""
 
     def later(self, delay_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after so much true time."""
+        """Calls `action` after `delay_ns` of true time."""
 
     def on_event(self, name: str, action: Callable[[str], None]) -> None:
         """Calls `action` with the process, after each event of this name."""
 
     def progress(self, done: int, total: int) -> None:
-        """Tells whoever waits how far the run is."""
+        """Reports the run's progress."""
 
     def heal(self) -> None:
-        """No further faults; what is cut, slow or down is mended."""
+        """Stops all faults, and repairs whatever is partitioned, slow or down."""
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` so long after all that is under way now has arrived."""
+        """Calls `action` `after_ns` after every message in flight has arrived."""
 
     def end(self, after_ns: int) -> None:
-        """The run ends so long from now."""
+        """Ends the run `after_ns` from now."""
 
     def rest(self) -> None:
-        """The run ends when nothing is left to do: no message is under way, and no process sends any more."""
+        """Ends the run once no message is in flight and no process sends any more."""
 
 
 class Workload(Protocol):
-    """What is done with the nodes: clients, from the first request to a calm end; made anew for every run."""
+    """Drives the nodes with clients, from the first request to a quiet end. Each run gets a new one."""
 
     def begin(self, stage: Stage) -> None:
-        """The nodes run; starts the clients."""
+        """Starts the clients. The nodes are already running."""
 
     def completed(self, operations: int) -> None:
-        """So many operations of clients are completed."""
+        """Called with the number of client operations that have completed so far."""
 
     def ended(self, name: str) -> None:
-        """A process that had been started on the stage has nothing more to do."""
+        """Called when a process that the workload started has finished."""

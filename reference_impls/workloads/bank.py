@@ -1,6 +1,6 @@
-"""A bank: processes send each other money; what all of them hold, with what is on its way, never changes.
+"""A bank whose processes send each other money. The total, including money in flight, never changes.
 
-The textbook's system for snapshots: whether a recorded global state is a possible one shows in its total.
+This is the textbook example for snapshots, because the total shows whether a recorded global state is possible.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from tracekit.protocols import Simulation
 
 MILLISECOND = 1_000_000
 THINK = (100_000, 2 * MILLISECOND)
-"""Between two transfers."""
+"""The range of the pause between two transfers."""
 OPENING = 100
-"""What every process starts with."""
-LARGEST = 20
-"""The largest transfer."""
+"""The initial balance of every process."""
+MAX_TRANSFER = 20
+"""The maximum amount of a transfer."""
 SNAPSHOTS = 4
-"""How many snapshots each process initiates in a run, where it makes that many transfers."""
+"""How many snapshots each process initiates in a run, if it makes at least that many transfers."""
 
 
 class Transfer(NamedTuple):
-    """Money on its way. `item` tells it from every other one; `color` where the protocol colours messages."""
+    """Money in flight. `item` identifies the transfer, and `color` is set if the protocol colours messages."""
 
     item: str
     amount: int
@@ -42,11 +42,11 @@ class Transfer(NamedTuple):
 
 
 class BankNode(ABC):
-    """One process of the bank; a subclass says how snapshots are taken.
+    """One process of the bank. A subclass implements the snapshot algorithm.
 
     Parameters
     ----------
-    names: all processes; there is a channel from each to each other one.
+    names: all processes. There is a channel in each direction between every pair.
     quota: how many transfers it makes.
     """
 
@@ -67,9 +67,9 @@ class BankNode(ABC):
         return [init, *self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A transfer is due; after some of them a snapshot is initiated."""
+        """Makes a transfer, and periodically initiates a snapshot."""
         self.made += 1
-        amount = min(self.balance, self.random.randint(1, LARGEST))
+        amount = min(self.balance, self.random.randint(1, MAX_TRANSFER))
         transfer = Transfer(f"{self.name}#{self.made}", amount)
         effects = self.send_transfer(self.random.choice(self.others), transfer)
         if self.made % self.between == self.first % self.between:
@@ -77,36 +77,36 @@ class BankNode(ABC):
         return [*effects, *self._pause()]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """Money arrives, or something of the algorithm that takes the snapshot."""
+        """Handles a transfer, or a control message of the snapshot algorithm."""
         if isinstance(message, Transfer):
             return self.take_transfer(sender, message)
         return self.on_control(sender, message)
 
     def send_transfer(self, to: str, transfer: Transfer) -> list[Effect]:
-        """Money leaves."""
+        """Withdraws the amount and sends it."""
         self.balance -= transfer.amount
         return [Send(to, transfer)]
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """Money comes in."""
+        """Deposits an incoming transfer."""
         self.balance += transfer.amount
         return []
 
     @abstractmethod
     def initiate(self) -> list[Effect]:
-        """Begins a snapshot."""
+        """Starts a snapshot."""
 
     @abstractmethod
     def on_control(self, sender: str, message: Any) -> list[Effect]:
-        """A message of the algorithm has arrived."""
+        """Handles a control message of the snapshot algorithm."""
 
     def recorded(self, snapshot: int, **more: Any) -> Note:
-        """The state of the process as it is now, as a row."""
+        """A row that records the process's current state."""
         fields = {"snapshot.id": snapshot, "snapshot.value": self.balance}
         return Note({**fields, **{f"snapshot.{name}": value for name, value in more.items()}}, "snapshot.record")
 
     def channel_state(self, snapshot: int, sender: str, transfers: Sequence[Transfer]) -> Note:
-        """The state of the channel from a process, as a row."""
+        """A row that records the state of the channel from `sender`."""
         return Note(
             {
                 "snapshot.id": snapshot,
@@ -122,14 +122,14 @@ class BankNode(ABC):
 
 
 class BankWorkload:
-    """Waits until every transfer has arrived. The nodes are their own clients: the number of clients means nothing."""
+    """Waits until every transfer has arrived. The nodes are their own clients, so the client count is ignored."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.total = simulation.operations
         self.arrived = 0
 
     def begin(self, stage: Stage) -> None:
-        """Nothing is lost here, so after the last transfer the run comes to rest by itself."""
+        """No message is lost here, so the run becomes idle by itself after the last transfer."""
         self.stage = stage
         stage.on_event("bank.transfer", self._arrived)
         if not self.total:
@@ -139,7 +139,7 @@ class BankWorkload:
         """The bank has no clients."""
 
     def ended(self, name: str) -> None:
-        """No process of the bank ends by itself."""
+        """The bank's processes never finish by themselves."""
 
     def _arrived(self, name: str) -> None:
         self.arrived += 1
@@ -149,7 +149,7 @@ class BankWorkload:
             self.stage.rest()
 
 
-def quota(simulation: Simulation, place: int) -> Mapping[str, int]:
+def quota(simulation: Simulation, index: int) -> Mapping[str, int]:
     """How many of the transfers a node makes."""
     count, nodes = simulation.operations, simulation.nodes
-    return {"quota": count // nodes + (place < count % nodes)}
+    return {"quota": count // nodes + (index < count % nodes)}

@@ -1,7 +1,7 @@
-"""Closed-loop clients of a replicated store: each has one operation at a time under way, drawn from a mix.
+"""Closed-loop clients of a replicated store. Each has one operation in progress at a time, drawn from a mix.
 
-As in Jepsen: an operation without an answer ends as ``info``, it may or may not have happened. Then its process ends
-as well, and a new one goes on (c1, c1.2, c1.3, ...), so that every process is sequential.
+As in Jepsen, an operation without a response ends as ``info``: it may or may not have happened. Its process then ends
+too, and a new one takes over (c1, c1.2, c1.3, ...), so that every process is sequential.
 """
 
 from __future__ import annotations
@@ -25,48 +25,51 @@ from reference_impls.workloads.kv_store import Command
 
 MILLISECOND = 1_000_000
 RETRY = 120 * MILLISECOND
-"""Without an answer for so long, the request is sent again."""
+"""A request is resent after this long without a response."""
 BACK_OFF = 25 * MILLISECOND
-"""Pause after being sent away by a server that knows no leader."""
+"""The pause after a redirect from a server that knows no leader."""
 GIVE_UP = 1_500 * MILLISECOND
-"""Without an answer for so long, the operation is left open (info)."""
+"""An operation is left open (info) after this long without a response."""
 THINK = (100_000, 2 * MILLISECOND)
-"""Between two operations."""
+"""The range of the pause between two operations."""
 
 
 Asks = Literal["leader", "home", "any"]
-"""Which servers a client asks: whoever may be the leader, and another one where no answer comes; always the same one,
-so that all clients of a server have sessions there; or for each operation any one, of which it then expects the answer.
+"""How a client chooses its server.
+
+leader: the presumed leader, and another server if there is no response.
+home: always the same server, which therefore holds the client's session.
+any: a random server for each operation, which is retried until it responds.
 """
 
 
 class Mix(NamedTuple):
-    """Which operations clients choose.
+    """The mix of operations that clients choose from.
 
     Attributes
     ----------
-    choose: the next operation of a client: its f, key and value in the trace's terms.
-    objects: keys that are used beside the registers k1, k2, ...
+    choose: gives a client's next operation as its f, key and value.
+    objects: the keys that are used in addition to the registers k1, k2, ...
     """
 
     choose: Callable[[Quota, Random], tuple[str, str, str | None]]
     objects: tuple[str, ...] = ()
 
     def keys(self, registers: int) -> list[str]:
-        """Every key that is used."""
+        """Every key that the mix uses."""
         return [*(f"k{i + 1}" for i in range(registers)), *self.objects]
 
 
 @dataclass
 class Quota:
-    """What is left to do for one client, through all its processes.
+    """The remaining work of one client, shared by all its processes.
 
     Attributes
     ----------
-    left: operations still to begin, each chosen by `mix`.
-    keys: how many registers there are.
-    number: operations begun; every written value is `number * clients + index`, so that no value is written twice.
-    seen: what the client last saw at each key, which is what its cas expects.
+    left: how many operations it has yet to start. `mix` chooses each.
+    keys: the number of registers.
+    number: how many operations it has started. It writes `number * clients + index`, so no value is written twice.
+    seen: the value that it last saw at each key, which its next cas expects.
     """
 
     index: int
@@ -88,8 +91,8 @@ class KvClient:
 
     Parameters
     ----------
-    asks: which servers: see `Asks`.
-    request: makes the protocol's request message of a command. Answers have `number`, `status` (ok, fail, redirect),
+    asks: how it chooses its server; see `Asks`.
+    request: builds the protocol's request from a command. Responses have `number`, `status` (ok, fail or redirect),
         `value` and `leader`.
     """
 
@@ -112,30 +115,30 @@ class KvClient:
         self.command: Command | None = None
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins after a short pause."""
+        """Starts after a short pause."""
         return [self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time for the next operation, for another try, or to give up."""
+        """Starts the next operation, retries the current one, or gives up on it."""
         if name == "next":
             return self._begin()
         command = self.command
         assert command is not None, "retry and give-up only run during an operation"
         if name == "retry":
             if self.asks == "leader":
-                self.server = self._another()
+                self.server = self._next_server()
             return self._ask(command)
         end = Operation("info", command.number, command.f, command.key, command.value)
         return [end, Done()]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """An answer; one to an earlier request has come too late to matter."""
+        """Handles a response. Late responses to earlier requests are ignored."""
         command = self.command
         if command is None or message.number != command.number:
             return []
         if message.status == "redirect":
             if sender != self.server:
-                return []  # the request has gone elsewhere since
+                return []  # the request has since been sent elsewhere
             if message.leader and message.leader != sender:
                 self.server = message.leader
                 return self._ask(command)
@@ -179,48 +182,48 @@ class KvClient:
     def _ask(self, command: Command) -> Sequence[Effect]:
         return [Send(self.server, self.request(command)), SetTimer("retry", RETRY)]
 
-    def _another(self) -> str:
-        place = self.servers.index(self.server)
-        return self.servers[(place + 1) % len(self.servers)]
+    def _next_server(self) -> str:
+        index = self.servers.index(self.server)
+        return self.servers[(index + 1) % len(self.servers)]
 
     def _pause(self) -> Effect:
         return SetTimer("next", self.random.randint(*THINK))
 
 
 def _with_cas(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Half reads; of the rest, three writes to two cas, where the client has seen a value that it can expect."""
+    """Chooses 50% reads, 30% writes and 20% cas. A cas becomes a write if no value has been seen at its key."""
     key = f"k{random.randint(1, quota.keys)}"
-    dice = random.random()
-    if dice < 0.5:
+    draw = random.random()
+    if draw < 0.5:
         return "read", key, None
-    if dice < 0.8 or key not in quota.seen:
+    if draw < 0.8 or key not in quota.seen:
         return "write", key, quota.new
     return "cas", key, f"[{quota.seen[key]},{quota.new}]"
 
 
 def _registers(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Half reads, half writes."""
+    """Chooses half reads and half writes."""
     key = f"k{random.randint(1, quota.keys)}"
     return ("read", key, None) if random.random() < 0.5 else ("write", key, quota.new)
 
 
-SPELL = 100
-"""How many operations of one kind a client does, before it does as many of the other."""
+PHASE_LENGTH = 100
+"""How many operations of one kind a client performs before it switches to the other kind."""
 
 
-def _by_spells(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """A client reads for a while and then writes for a while; others do the opposite."""
+def _in_phases(quota: Quota, random: Random) -> tuple[str, str, str | None]:
+    """A client alternates between phases of reading and of writing, while others do the opposite."""
     key = f"k{random.randint(1, quota.keys)}"
-    reads = (quota.number // SPELL + quota.index) % 2
+    reads = (quota.number // PHASE_LENGTH + quota.index) % 2
     return ("read", key, None) if reads else ("write", key, quota.new)
 
 
 CART, HITS = "cart", "hits"
-"""A set and a counter."""
+"""The keys of a set and of a counter."""
 
 
 def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Half on registers; the rest puts few elements into a set and takes them out again, and counts."""
+    """Chooses half register operations. The rest use a counter, or add and remove a few elements of a set."""
     if random.random() < 0.5:
         return _registers(quota, random)
     by = str(random.randint(1, 4))
@@ -236,23 +239,23 @@ def _objects(quota: Quota, random: Random) -> tuple[str, str, str | None]:
     )
 
 
-def _one_after_the_other(quota: Quota, random: Random) -> tuple[str, str, str | None]:
+def _read_next_key(quota: Quota, random: Random) -> tuple[str, str, str | None]:
     return "read", quota.mix.objects[quota.number - 1], None
 
 
 REGISTERS_WITH_CAS = Mix(_with_cas)
 REGISTERS = Mix(_registers)
-SPELLS = Mix(_by_spells)
+PHASES = Mix(_in_phases)
 OBJECTS = Mix(_objects, (CART, HITS))
 
 
 def registers(operations: int) -> int:
-    """How many there are: about eighty operations to a key, so that keys grow with the run."""
+    """The number of registers. It grows with the run, at about eighty operations per key."""
     return max(3, operations // 80)
 
 
 def quotas(operations: int, clients: int, mix: Mix) -> dict[str, Quota]:
-    """The operations shared out among clients c1, c2, ..."""
+    """Divides the operations among the clients c1, c2, ..."""
     keys = registers(operations)
     return {
         f"c{i + 1}": Quota(i, clients, operations // clients + (i < operations % clients), keys, mix)
@@ -261,7 +264,7 @@ def quotas(operations: int, clients: int, mix: Mix) -> dict[str, Quota]:
 
 
 def final_reads(servers: int, operations: int, mix: Mix) -> dict[str, Quota]:
-    """One reader a server, r1, r2, ...; each reads every key once."""
+    """Creates one reader per server (r1, r2, ...), each of which reads every key once."""
     keys = mix.keys(registers(operations))
-    reads = Mix(_one_after_the_other, tuple(keys))
+    reads = Mix(_read_next_key, tuple(keys))
     return {f"r{i + 1}": Quota(i, servers, len(keys), 0, reads) for i in range(servers)}

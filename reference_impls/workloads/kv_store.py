@@ -1,8 +1,7 @@
-"""A key-value store as a deterministic state machine, with the sessions that make a repeated request harmless.
+"""A key-value store as a deterministic state machine, with client sessions that make retries harmless.
 
-After Ongaro & Ousterhout 2014, section 8: the state machine keeps, per client, the serial number of its latest request
-and the result; a request that comes a second time is answered from there and not executed again. A client has one
-request at a time.
+This follows Ongaro & Ousterhout 2014, section 8. The state machine keeps each client's latest serial number and result.
+A repeated request gets the stored result and is not executed again. A client has one request outstanding at a time.
 """
 
 from __future__ import annotations
@@ -13,7 +12,7 @@ from typing import NamedTuple
 
 
 class Command(NamedTuple):
-    """A client's request: which client, its serial number, and an operation in the trace's terms (values as JSON)."""
+    """A client's request: the client, its serial number, and an operation with its value as JSON."""
 
     client: str
     number: int
@@ -23,50 +22,50 @@ class Command(NamedTuple):
 
     @property
     def digest(self) -> str:
-        """Equal for equal commands, and only for those; short enough to be read by people."""
+        """A short, readable string that is equal only for equal commands."""
         value = "" if self.value is None else f" {self.value}"
         return f"{self.f} {self.key}{value} ({self.client} #{self.number})"
 
 
 class Result(NamedTuple):
-    """What came of a command; `value` is what a read found, None: nothing."""
+    """The result of a command. `value` is what a read returned, or None if the key was empty."""
 
     ok: bool
     value: str | None
 
 
 class KvStore:
-    """The state: values by key, the latest request and result by client."""
+    """The state: the value of each key, and the latest serial number and result of each client."""
 
     def __init__(self) -> None:
         self.values: dict[str, str] = {}
         self.sessions: dict[str, tuple[int, Result]] = {}
 
     def state(self) -> tuple[tuple[tuple[str, str], ...], tuple[tuple[str, int, bool, str | None], ...]]:
-        """Everything, for a snapshot: values, and sessions as client, number and result."""
+        """The whole state, for a snapshot: the values, and each session's client, number and result."""
         sessions = ((client, number, *result) for client, (number, result) in self.sessions.items())
         return tuple(self.values.items()), tuple(sessions)
 
     def load(
         self, values: tuple[tuple[str, str], ...], sessions: tuple[tuple[str, int, bool, str | None], ...]
     ) -> None:
-        """What `state` gave."""
+        """Restores what `state` returned."""
         self.values = dict(values)
         self.sessions = {client: (number, Result(ok, value)) for client, number, ok, value in sessions}
 
     @property
     def digest(self) -> str:
-        """Equal for equal states."""
+        """A hash that is equal for equal states."""
         values, sessions = self.state()
         return blake2b(json.dumps([sorted(values), sorted(sessions)]).encode(), digest_size=6).hexdigest()
 
     def known(self, command: Command) -> Result | None:
-        """The result of a command that was already executed, None where it was not."""
+        """The stored result if the command has already been executed, or else None."""
         number, result = self.sessions.get(command.client, (0, None))
         return result if number == command.number else None
 
     def apply(self, command: Command) -> Result:
-        """Executes a command, once."""
+        """Executes a command at most once."""
         number, result = self.sessions.get(command.client, (0, _REFUSED))
         if command.number <= number:
             return result
@@ -75,7 +74,7 @@ class KvStore:
         return result
 
     def execute(self, command: Command) -> Result:
-        """What a command does to the values."""
+        """Executes a command on the values, without checking the session."""
         key, value = command.key, command.value
         if command.f == "read":
             return Result(True, self.values.get(key))

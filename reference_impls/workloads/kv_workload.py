@@ -1,4 +1,4 @@
-"""Clients of a replicated key-value store, from the first request to a calm end."""
+"""The workload of a replicated key-value store, from the first request to a quiet end."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ from reference_impls.workloads.kv_store import Command
 from tracekit.protocols import Simulation
 
 SETTLE = SECOND
-"""How long the run goes on, healed and without clients: before the final reads, if there are any, and at the end."""
+"""How long the run continues without faults or clients: before any final reads, and again at the end."""
 
 
 @dataclass(frozen=True)
 class KvClients:
-    """What a protocol says of its clients; called with a simulation, it makes their workload.
+    """A protocol's client configuration. Calling it with a simulation creates the workload.
 
     Attributes
     ----------
-    request: a client's command as the protocol's message.
-    mix: what the clients do.
-    asks: which servers a client asks.
-    final_reads: when all is over, every key is read at every server.
-    client: makes a client process.
+    request: converts a client's command to the protocol's message.
+    mix: the operations that clients perform.
+    asks: how a client chooses its server.
+    final_reads: whether every key is read at every server at the end.
+    client: creates a client process.
     """
 
     request: Callable[[Command], Message]
@@ -46,10 +46,10 @@ class KvWorkload:
 
     Attributes
     ----------
-    quotas: what each client still has to do.
-    client_of: client and incarnation of each process.
-    active: client processes that are not done.
-    over: whether the operations are done and only final reads are left.
+    quotas: the remaining work of each client.
+    client_of: the client and incarnation of each process.
+    active: how many client processes have not finished.
+    over: whether only the final reads are left.
     """
 
     clients: KvClients
@@ -67,17 +67,17 @@ class KvWorkload:
             self._start(client, 1)
 
     def completed(self, operations: int) -> None:
-        """Tells how far the run is."""
+        """Reports the run's progress."""
         self.stage.progress(operations, self.simulation.operations)
 
     def ended(self, name: str) -> None:
-        """A client process ended: a new one does what is left; after the last one, the run comes to rest."""
+        """Replaces a finished process if its client has work left. After the last one, winds the run down."""
         client, incarnation = self.client_of[name]
         self.active -= 1
         if self.quotas[client].left:
             self._start(client, incarnation + 1)
         elif not self.active:
-            self._come_to_rest()
+            self._wind_down()
 
     def _start(self, client: str, incarnation: int) -> None:
         name = client if incarnation == 1 else f"{client}.{incarnation}"
@@ -88,8 +88,8 @@ class KvWorkload:
         self.active += 1
         self.stage.start(name, make)
 
-    def _come_to_rest(self) -> None:
-        """Everything heals. Final reads wait for requests that are still under way, of clients that have given up."""
+    def _wind_down(self) -> None:
+        """Heals all faults. Final reads wait for requests that are still in flight from clients that gave up."""
         self.stage.heal()
         if self.over or not self.clients.final_reads:
             self.stage.end(SETTLE)

@@ -1,7 +1,7 @@
-"""Clients of consensus: each puts a value forward for instance 1, then for 2, and so on, and is told what was chosen.
+"""Consensus clients. Each proposes a value for instance 1, then for 2, and so on, and learns what was chosen.
 
-All clients go through the same instances, so that several proposers compete for each. A client that got no answer in
-time leaves its operation open (info); its process ends and a new one goes on with the next instance.
+All clients go through the same instances, so several proposers compete for each. A client that times out leaves its
+operation open (info). Its process ends, and a new one continues with the next instance.
 """
 
 from __future__ import annotations
@@ -19,33 +19,34 @@ from reference_impls.runtime.world import Stage, Workload
 from tracekit.protocols import Simulation
 
 THINK = (100_000, 2 * MILLISECOND)
-"""Between two proposals."""
+"""The range of the pause between two proposals."""
 RETRY = 150 * MILLISECOND
-"""Without an answer for so long, another node is asked."""
+"""Another node is asked after this long without a response."""
 GIVE_UP = 1_500 * MILLISECOND
-"""Without an answer for so long, the operation is left open."""
+"""An operation is left open after this long without a response."""
 SETTLE = SECOND
-"""How long the run goes on, healed and without clients."""
+"""How long the run continues without faults or clients."""
 
 
 @dataclass
 class Share:
-    """What is left to do for one client, through all its processes.
+    """The remaining work of one client, shared by all its processes.
 
     Attributes
     ----------
-    left: instances still to go through; `instance`: the latest one.
+    left: how many instances it has yet to start.
+    instance: its latest instance.
     """
 
-    place: int
+    index: int
     clients: int
     left: int
     instance: int = 0
 
     @property
     def value(self) -> str:
-        """A value that nobody else puts forward, nor this client again."""
-        return str(self.instance * self.clients + self.place)
+        """A value that no client proposes at any other time."""
+        return str(self.instance * self.clients + self.index)
 
 
 class ProposalClient:
@@ -53,7 +54,7 @@ class ProposalClient:
 
     Parameters
     ----------
-    request: makes the protocol's message of an instance and a value. Answers have `instance` and `value`.
+    request: builds the protocol's message from an instance and a value. Responses have `instance` and `value`.
     """
 
     def __init__(
@@ -69,14 +70,14 @@ class ProposalClient:
         self.share = share
         self.request = request
         self.random = random
-        self.waits = False
+        self.waiting = False
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins after a short pause."""
+        """Starts after a short pause."""
         return [self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time for the next instance, for another node, or to give up."""
+        """Starts the next instance, retries at another node, or gives up."""
         share = self.share
         if name == "retry":
             return self._ask()
@@ -86,16 +87,16 @@ class ProposalClient:
             return [Done()]
         share.left -= 1
         share.instance += 1
-        self.waits = True
+        self.waiting = True
         invoke = Operation("invoke", share.instance, "propose", str(share.instance), share.value)
         return [invoke, SetTimer("give-up", GIVE_UP), *self._ask()]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """What was chosen; a second answer, or one to an earlier request, has come too late to matter."""
+        """Learns the chosen value. Duplicate responses and those to earlier requests are ignored."""
         instance = self.share.instance
-        if not self.waits or message.instance != instance:
+        if not self.waiting or message.instance != instance:
             return []
-        self.waits = False
+        self.waiting = False
         end = Operation("ok", instance, "propose", str(instance), message.value)
         return [CancelTimer("retry"), CancelTimer("give-up"), end, self._pause()]
 
@@ -109,9 +110,9 @@ class ProposalClient:
 
 @dataclass(frozen=True)
 class Proposals:
-    """What a protocol says of its clients; called with a simulation, it makes their workload.
+    """A protocol's client configuration. Calling it with a simulation creates the workload.
 
-    request: an instance and a value as the protocol's message.
+    request: converts an instance and a value to the protocol's message.
     """
 
     request: Callable[[int, str], Message]
@@ -126,9 +127,9 @@ class ProposalWorkload:
 
     Attributes
     ----------
-    shares: what each client still has to do.
-    client_of: client and incarnation of each process.
-    active: client processes that are not done.
+    shares: the remaining work of each client.
+    client_of: the client and incarnation of each process.
+    active: how many client processes have not finished.
     """
 
     request: Callable[[int, str], Message]
@@ -141,17 +142,17 @@ class ProposalWorkload:
         """Starts the clients."""
         self.stage = stage
         clients, operations = self.simulation.clients, self.simulation.operations
-        for place in range(clients):
-            share = Share(place, clients, operations // clients + (place < operations % clients))
-            self.shares[f"c{place + 1}"] = share
-            self._start(f"c{place + 1}", 1)
+        for index in range(clients):
+            share = Share(index, clients, operations // clients + (index < operations % clients))
+            self.shares[f"c{index + 1}"] = share
+            self._start(f"c{index + 1}", 1)
 
     def completed(self, operations: int) -> None:
-        """Tells how far the run is."""
+        """Reports the run's progress."""
         self.stage.progress(operations, self.simulation.operations)
 
     def ended(self, name: str) -> None:
-        """A client process ended: a new one does what is left; after the last one, the run comes to rest."""
+        """Replaces a finished process if its client has work left. After the last one, winds the run down."""
         client, incarnation = self.client_of[name]
         self.active -= 1
         if self.shares[client].left:

@@ -9,7 +9,7 @@ from typing import Any
 from reference_impls.workloads.kv import Mix, Quota
 
 ROWS, TURNS = 5, 4
-"""Clients compete for so many rows. After so many transactions each moves on to new rows, which phantoms need."""
+"""Clients compete for `ROWS` rows. Each moves on to new rows after `TURNS` transactions, which phantoms need."""
 
 
 def _transaction(quota: Quota, random: Random) -> tuple[str, str, str | None]:

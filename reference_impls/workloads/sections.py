@@ -1,4 +1,4 @@
-"""Critical sections of processes that are their own clients: the run ends by itself after the last one."""
+"""Critical sections of processes that are their own clients. The run ends by itself after the last one."""
 
 from __future__ import annotations
 
@@ -6,19 +6,19 @@ from reference_impls.runtime.network import SECOND
 from reference_impls.runtime.world import Stage
 from tracekit.protocols import Simulation
 
-STANDSTILL = 5 * SECOND
-"""After so long without a section that ends, the processes wait for each other for ever, as some mutants do."""
+DEADLOCK_TIMEOUT = 5 * SECOND
+"""If no section ends for this long, the processes are considered deadlocked, as with some mutants."""
 
 
 class SectionsWorkload:
-    """Counts sections until all are over. The number of clients means nothing."""
+    """Counts critical sections until all have ended. The client count is ignored."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.total = simulation.operations
-        self.over = 0
+        self.finished = 0
 
     def begin(self, stage: Stage) -> None:
-        """Nothing is lost here, so once there are no more faults the run comes to rest by itself."""
+        """No message is lost here, so the run becomes idle by itself once the faults stop."""
         self.stage = stage
         stage.on_event("lock.release", self._released)
         if self.total:
@@ -30,23 +30,23 @@ class SectionsWorkload:
         """There are no clients."""
 
     def ended(self, name: str) -> None:
-        """No process ends by itself."""
+        """No process finishes by itself."""
 
     def _released(self, name: str) -> None:
-        self.over += 1
-        self.stage.progress(self.over, self.total)
-        if self.over == self.total:
-            self._come_to_rest()
+        self.finished += 1
+        self.stage.progress(self.finished, self.total)
+        if self.finished == self.total:
+            self._wind_down()
 
-    def _come_to_rest(self) -> None:
+    def _wind_down(self) -> None:
         self.stage.heal()
         self.stage.rest()
 
     def _watch(self, before: int) -> None:
-        if self.over == self.total:
+        if self.finished == self.total:
             return
-        if self.over == before:
-            self._come_to_rest()
+        if self.finished == before:
+            self._wind_down()
             return
-        over = self.over
-        self.stage.later(STANDSTILL, lambda: self._watch(over))
+        finished = self.finished
+        self.stage.later(DEADLOCK_TIMEOUT, lambda: self._watch(finished))

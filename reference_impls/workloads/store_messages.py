@@ -1,4 +1,4 @@
-"""What clients of the replicated stores say and hear, and how messages are made that need no fields of their own."""
+"""The messages between the replicated stores and their clients, and a base class for messages without fields."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ class Named:
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
 @dataclass(frozen=True, slots=True)
 class Request(Named):
-    """A client asks for an operation."""
+    """A client requests an operation."""
 
     EVENT = "store.request"
     command: Command
@@ -34,7 +34,7 @@ class Request(Named):
 
 @dataclass(frozen=True, slots=True)
 class Response(Named):
-    """The operation was done; `value` is what a read found, as canonical JSON, None: nothing."""
+    """The operation was performed. `value` is what a read returned as canonical JSON, or None for nothing."""
 
     EVENT = "store.response"
     number: int

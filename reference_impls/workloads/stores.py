@@ -1,4 +1,4 @@
-"""What the replicated stores have in common: clients, final reads at all servers, every fault but lost disks."""
+"""What the replicated stores share: their clients, final reads at all servers, and every fault except disk loss."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ def store(
     model: str | None = None,
     asks: Asks = "home",
 ) -> Design:
-    """A replicated store.
+    """Builds the design of a replicated store.
 
     Parameters
     ----------
-    claims: what a correct run passes, with its rung of the ladder of consistency.
-    mix: what clients do.
-    model: the sequential specification of the operations, where there is one for all of them.
-    asks: which servers a client asks.
+    claims: the checks that a correct run passes, including its consistency model.
+    mix: the operations that clients perform.
+    model: the sequential specification, if one covers all operations.
+    asks: how a client chooses its server.
     """
     return Design(
         name=name,
@@ -43,5 +43,5 @@ def store(
         tolerates=tuple(fault for fault in FAULTS if fault != "disk-loss"),
         model=model,
         quiescent=True,
-        minimum_nodes=2,  # whether one server agrees with itself is no question
+        minimum_nodes=2,  # a single server trivially agrees with itself
     )

@@ -1,4 +1,4 @@
-"""Clients of distributed transactions: each has one at a time under way, which any node may be asked to coordinate."""
+"""Clients of distributed transactions. Each runs one at a time, and may ask any node to coordinate it."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from tracekit.protocols import Simulation
 
 MILLISECOND = 1_000_000
 THINK = (100_000, 5 * MILLISECOND)
-"""Between two transactions."""
+"""The range of the pause between two transactions."""
 GIVE_UP = 1_000 * MILLISECOND
-"""Without an answer for so long, the client goes on; what becomes of the transaction, it never learns."""
-KEYS_OF_A_NODE = 12
-"""Few enough for transactions to meet now and then."""
-MOST_KEYS = 4
-"""How many keys a transaction writes at most."""
+"""After this long without a response, the client moves on and never learns the outcome."""
+KEYS_PER_NODE = 12
+"""Keys per node: few enough that transactions sometimes conflict."""
+MAX_KEYS = 4
+"""The maximum number of keys that a transaction writes."""
 REST = 3 * SECOND
-"""How long the run goes on, healed and without clients, after all that was under way has arrived: twice."""
+"""The run continues for twice this long, without faults or clients, after all messages in flight have arrived."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,37 +36,37 @@ class Request:
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "commit.request"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"commit.txn": self.txn}
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The client is told what became of its transaction."""
+    """Tells the client the outcome of its transaction."""
 
     txn: str
     decision: str
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "commit.outcome"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"commit.txn": self.txn, "commit.message_decision": self.decision}
 
 
 class TransactionClient:
-    """One client. A transaction's name is the client's with a number, c1#7, and no name is used twice.
+    """One client. Its transactions have unique names that consist of its own name and a number, such as c1#7.
 
     Parameters
     ----------
-    left: how many transactions it begins.
+    left: how many transactions it starts.
     """
 
     def __init__(self, name: str, nodes: Sequence[str], left: int, random: Random) -> None:
@@ -74,31 +74,31 @@ class TransactionClient:
         self.nodes = nodes
         self.left = left
         self.random = random
-        self.keys = [f"k{i + 1}" for i in range(KEYS_OF_A_NODE * len(nodes))]
+        self.keys = [f"k{i + 1}" for i in range(KEYS_PER_NODE * len(nodes))]
         self.number = 0
-        self.under_way = ""
+        self.current = ""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins after a short pause."""
+        """Starts after a short pause."""
         return [self._pause()] if self.left else [Done()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time for the next transaction, or to wait no longer for this one."""
+        """Starts the next transaction, or gives up on the current one."""
         if name == "give-up":
             return self._next()
         self.left -= 1
         self.number += 1
-        count = min(self.random.randint(1, MOST_KEYS), len(self.keys))
+        count = min(self.random.randint(1, MAX_KEYS), len(self.keys))
         request = Request(f"{self.name}#{self.number}", tuple(self.random.sample(self.keys, count)))
-        self.under_way = request.txn
+        self.current = request.txn
         return [Send(self.random.choice(self.nodes), request), SetTimer("give-up", GIVE_UP)]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """An answer; one to an earlier request has come too late to matter."""
-        return [CancelTimer("give-up"), *self._next()] if message.txn == self.under_way else []
+        """Handles a response. Late responses to earlier requests are ignored."""
+        return [CancelTimer("give-up"), *self._next()] if message.txn == self.current else []
 
     def _next(self) -> list[Effect]:
-        self.under_way = ""
+        self.current = ""
         return [self._pause()] if self.left else [Done()]
 
     def _pause(self) -> Effect:
@@ -106,32 +106,32 @@ class TransactionClient:
 
 
 class TransactionWorkload:
-    """The clients of one run, and its end: healed, until every process has had the time to learn every decision."""
+    """The clients of one run. After them, the healed run continues until every process can learn every decision."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.simulation = simulation
         self.active = simulation.clients
-        self.answered = 0
+        self.outcomes = 0
 
     def begin(self, stage: Stage) -> None:
         """Starts the clients."""
         self.stage = stage
-        stage.on_event("commit.outcome", self._answered)
+        stage.on_event("commit.outcome", self._on_outcome)
         count, clients = self.simulation.operations, self.simulation.clients
         for i in range(clients):
             name, left = f"c{i + 1}", count // clients + (i < count % clients)
             stage.start(name, partial(TransactionClient, name, stage.nodes, left, stage.random(name)))
 
     def completed(self, operations: int) -> None:
-        """Transactions are no operations of a history: what they read and write is not recorded."""
+        """Never called: these transactions are not history operations, and their reads and writes are not recorded."""
 
     def ended(self, name: str) -> None:
-        """After the last client has ended, the run comes to rest."""
+        """Winds the run down after the last client has finished."""
         self.active -= 1
         if not self.active:
             self.stage.heal()
             self.stage.settle(REST, lambda: self.stage.end(REST))
 
-    def _answered(self, name: str) -> None:
-        self.answered += 1
-        self.stage.progress(self.answered, self.simulation.operations)
+    def _on_outcome(self, name: str) -> None:
+        self.outcomes += 1
+        self.stage.progress(self.outcomes, self.simulation.operations)

@@ -200,7 +200,7 @@ def test_the_digest_is_of_the_state_and_not_of_the_way_there() -> None:
     assert digests[1] == digests[3]
     assert len(set(digests)) == 3
     copy = Machine()
-    copy.take_over(first.contents())
+    copy.restore(first.contents())
     assert copy.digest == first.digest
     copy.apply(Command("c1", 2, "write", "a", "5"))
     assert first.digest == digests[1] != copy.digest

@@ -19,7 +19,7 @@ from reference_impls.protocols.raft.messages import (
     RequestVoteResponse,
 )
 from reference_impls.protocols.raft.node import RaftNode
-from reference_impls.protocols.raft.replication import MOST_ENTRIES
+from reference_impls.protocols.raft.replication import MAX_ENTRIES
 from reference_impls.protocols.raft.server import ELECTION_TIMEOUT
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
@@ -210,9 +210,9 @@ def test_5_4_2_a_leader_commits_by_counting_only_entries_of_its_own_term() -> No
 
 
 def test_5_3_one_message_carries_a_bounded_number_of_entries() -> None:
-    server = leader(*[1] * (MOST_ENTRIES * 2))
+    server = leader(*[1] * (MAX_ENTRIES * 2))
     (message,) = sent(server.on_message(0, "n2", AppendEntriesResponse(2, False, hint=1)))
-    assert len(message.entries) == MOST_ENTRIES
+    assert len(message.entries) == MAX_ENTRIES
 
 
 def test_a_refusal_from_before_the_election_changes_nothing() -> None:

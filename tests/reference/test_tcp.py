@@ -79,9 +79,11 @@ class TestRaftUnderKillsAndPartitions:
 
     def test_the_faults_happened_and_are_recorded(self, trace: Trace) -> None:
         rows = in_time(trace)
-        told = [(row["process"], row["kind"], row["name"]) for row in rows if row["kind"] in ("crash", "restart")]
+        notification = [
+            (row["process"], row["kind"], row["name"]) for row in rows if row["kind"] in ("crash", "restart")
+        ]
         for name in ("n1", "n4"):
-            assert [t for t in told if t[0] == name] == [
+            assert [t for t in notification if t[0] == name] == [
                 (name, "crash", "raft.crash"),
                 (name, "restart", "raft.restart"),
             ]
@@ -385,9 +387,9 @@ class TestInterruptions:
     def test_the_run_ends_in_order(self, number: int, code: int, tmp_path: Path) -> None:
         parent, nodes = self.started(tmp_path)
         parent.send_signal(number)
-        _, told = parent.communicate(timeout=REACHES)
-        assert parent.returncode == code, told
-        assert b"Traceback" not in told
+        _, notification = parent.communicate(timeout=REACHES)
+        assert parent.returncode == code, notification
+        assert b"Traceback" not in notification
         assert not any(map(runs, nodes))
         assert list(tmp_path.iterdir()) == [], "neither logs nor a trace"
 
@@ -401,10 +403,10 @@ class TestInterruptions:
     def test_a_node_that_is_killed_from_outside(self, tmp_path: Path) -> None:
         parent, nodes = self.started(tmp_path)
         os.kill(nodes[1], signal.SIGKILL)
-        _, told = parent.communicate(timeout=REACHES)
+        _, notification = parent.communicate(timeout=REACHES)
         assert parent.returncode == 2
-        assert b"error[TK409]" in told
-        assert b"exit code -9" in told
+        assert b"error[TK409]" in notification
+        assert b"exit code -9" in notification
         assert not any(map(runs, nodes))
         assert list(tmp_path.iterdir()) == []
 

@@ -36,18 +36,18 @@ from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.tcp import node
 from reference_impls.runtime.tcp.host import Host
-from reference_impls.runtime.tcp.link import HOME, Link
+from reference_impls.runtime.tcp.link import LOOPBACK, Link
 from reference_impls.runtime.tcp.processes import COMMAND
 from reference_impls.runtime.tcp.proxy import Proxy
-from reference_impls.runtime.tcp.storage import Storage, records, take_back
+from reference_impls.runtime.tcp.storage import Storage, records, roll_back
 from reference_impls.runtime.tcp.wire import (
     Envelope,
-    Foreign,
     Frame,
     Hello,
+    InvalidFrame,
+    Notification,
     Slow,
     Start,
-    Told,
     Watch,
     dumps,
     loads,
@@ -101,7 +101,7 @@ class TestFrames:
         ids=lambda thing: getattr(thing, "__name__", type(thing).__name__),
     )
     def test_nothing_but_data_is_made(self, thing: Any) -> None:
-        with pytest.raises(Foreign, match="no class of protocols"):
+        with pytest.raises(InvalidFrame, match="no class of protocols"):
             loads(pickle.dumps(thing, protocol=5))
 
     def test_no_code_runs(self, tmp_path: Path) -> None:
@@ -114,7 +114,7 @@ class TestFrames:
             b"creference_impls.runtime.tcp.node\nos.system\n(S'true'\ntR.".decode("unicode_escape").encode(),
             b"\x80\x04\x8c\x21reference_impls.runtime.tcp.node\x8c\x09os.system\x93.",
         ):
-            with pytest.raises(Foreign):
+            with pytest.raises(InvalidFrame):
                 loads(harmful)
         assert not (tmp_path / "owned").exists()
 
@@ -124,7 +124,7 @@ class TestFrames:
         """But for those that number a memo: they can ask for all memory, which is why strangers are not unpickled."""
         data = data.replace(b"r", b"").replace(b"p", b"")
         for candidate in (data, dumps(ClientRequest(COMMAND_X))[: len(data)] + data):
-            with suppress(Foreign):
+            with suppress(InvalidFrame):
                 loads(candidate)
 
 
@@ -178,7 +178,7 @@ class TestJournal:
         states = self.written(path, steps)
         with path.open("ab") as file:
             file.write(b"torn")
-        take_back(path, events)
+        roll_back(path, events)
         storage = Storage(path, lambda: events)
         assert storage.stable == states[min(events, len(steps))]
         storage.write({"term": 10}, 0, ())
@@ -196,19 +196,21 @@ class TestJournal:
     def test_it_is_forced_to_the_disk_before_anything_leaves(
         self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        told: list[str] = []
-        monkeypatch.setattr(os, "fsync", lambda file: told.append("forced"))
+        notification: list[str] = []
+        monkeypatch.setattr(os, "fsync", lambda file: notification.append("forced"))
 
         async def scene() -> None:
             recorder = Recorder(tmp_path / "n1.jsonl", "n1")
             storage = Storage(tmp_path / "n1.journal", lambda: recorder.events)
-            told.clear()
+            notification.clear()
             step = [Persist({"term": 1}), Note({"raft.term": 1}, "raft.x"), *[Send("n2", ClientRequest(COMMAND_X))] * 2]
-            host = Host(Scripted(step), recorder, storage, lambda frame: told.append("sent"), lambda: 0, again=False)
+            host = Host(
+                Scripted(step), recorder, storage, lambda frame: notification.append("sent"), lambda: 0, again=False
+            )
             host.take(Start())
 
         asyncio.run(scene())
-        assert told == ["forced", "sent", "sent"]
+        assert notification == ["forced", "sent", "sent"]
 
 
 class Scripted:
@@ -341,7 +343,7 @@ class TestHost:
             ("invoke", 2, None, None),
             ("info", 2, None, None),
         ]
-        assert sent == [Told("completed"), Told("completed"), Told("done")]
+        assert sent == [Notification("completed"), Notification("completed"), Notification("done")]
 
     def test_timers_replace_each_other_and_can_be_cancelled(self, tmp_path: Path) -> None:
         step = [SetTimer("a", 10**12), SetTimer("a", 1_000), SetTimer("b", 1_000), CancelTimer("b"), CancelTimer("c")]
@@ -383,7 +385,7 @@ class TestHost:
             host.take(message(tmp_path))
 
         _, sent = played(tmp_path, Scripted([Note({}, "demo.n")]), scene)
-        assert sent == [Told("event", "demo.n")] * 2
+        assert sent == [Notification("event", "demo.n")] * 2
 
 
 class Fast(Network):
@@ -423,7 +425,7 @@ class TestProxy:
     )
     def test_strangers_are_not_answered(self, bytes_: bytes) -> None:
         async def scene(proxy: Proxy, port: int) -> None:
-            reader, writer = await asyncio.open_connection(HOME, port)
+            reader, writer = await asyncio.open_connection(LOOPBACK, port)
             writer.write(bytes_)
             writer.write_eof()
             assert await reader.read() == b""
@@ -459,10 +461,10 @@ class TestProxy:
 
 async def proxy_has_read(proxy: Proxy, link: Link) -> None:
     """Whatever the link has sent so far was taken: so is what it tells now."""
-    told = asyncio.Event()
-    proxy.on_told = lambda name, what: told.set()
-    link.send(Told("event", "x"))
-    await told.wait()
+    notification = asyncio.Event()
+    proxy.on_notification = lambda name, what: notification.set()
+    link.send(Notification("event", "x"))
+    await notification.wait()
 
 
 async def received(reader: asyncio.StreamReader) -> Frame | None:
@@ -471,7 +473,7 @@ async def received(reader: asyncio.StreamReader) -> Frame | None:
     return await receive(reader)
 
 
-def test_a_node_ends_when_its_leash_does(tmp_path: Path) -> None:
+def test_a_node_exits_when_its_standard_input_closes(tmp_path: Path) -> None:
     """Where the kernel does not kill it along with its parent."""
 
     async def scene() -> None:
@@ -482,7 +484,7 @@ def test_a_node_ends_when_its_leash_does(tmp_path: Path) -> None:
             await reader.read()
             writer.close()
 
-        server = await asyncio.start_server(serve, HOME, 0)
+        server = await asyncio.start_server(serve, LOOPBACK, 0)
         port = server.sockets[0].getsockname()[1]
         job = node.Job(Simulation(1), "eventual-kv", 0, 1, str(tmp_path), port, "secret", 0, os.getpid())
         process = subprocess.Popen(COMMAND, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
@@ -493,7 +495,7 @@ def test_a_node_ends_when_its_leash_does(tmp_path: Path) -> None:
         assert process.poll() is None
         process.stdin.close()
         await asyncio.to_thread(process.wait, 30)
-        assert (process.returncode, process.stderr.read()) == (node.FAILED, b"")
+        assert (process.returncode, process.stderr.read()) == (node.EXIT_FAILED, b"")
         process.stderr.close()
         server.close()
 

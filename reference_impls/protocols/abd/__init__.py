@@ -1,10 +1,12 @@
-"""An atomic register on a majority of servers: Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing
-Systems", JACM 1995; with several writers as in Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic
-Quorum-Acknowledged Broadcasts", FTCS 1997.
+"""An atomic register on a majority of servers.
 
-Each key is a register of its own. In the papers every process is a server and a client at once; here a client asks one
-server, which reads and writes for it (its coordinator) and is asked again where no answer comes. So servers need no
-timers. Servers keep their state over crashes, which the papers do not ask for (there a crash is for ever).
+It follows Attiya, Bar-Noy & Dolev, "Sharing Memory Robustly in Message-Passing Systems", JACM 1995, with multiple
+writers as in Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts", FTCS
+1997.
 
-What the papers speak of and this leaves out: bounded timestamps (ABD, section 5) and reconfiguration.
+Each key is a separate register. In the papers every process is both server and client. Here a client asks one server,
+its coordinator, which reads and writes on its behalf. The client retries if there is no response, so servers need no
+timers. Servers keep their state across crashes, whereas in the papers a crash is permanent.
+
+Not implemented: bounded timestamps (ABD, section 5) and reconfiguration.
 """

@@ -1,4 +1,4 @@
-"""The two rounds of every operation: query and answer, update and acknowledgement."""
+"""The messages of an operation's two rounds: query and answer, then update and acknowledgement."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Tag(NamedTuple):
-    """Orders the values of a register: a number, and who wrote, so that no two writes have the same."""
+    """Orders a register's values by a number and then by the writer, so that no two writes have the same tag."""
 
     number: int
     writer: str
 
 
 class Operation(NamedTuple):
-    """Which operation a message belongs to: a client, and its serial number."""
+    """Identifies a message's operation by its client and serial number."""
 
     client: str
     number: int
 
 
 class Versioned(NamedTuple):
-    """A value of the register with its tag; None: the initial value."""
+    """A register value with its tag. None is the initial value."""
 
     tag: Tag
     value: str | None
@@ -34,7 +34,7 @@ INITIAL = Versioned(Tag(0, ""), None)
 
 @dataclass(frozen=True, slots=True)
 class Query(Named):
-    """Which value has the key?"""
+    """Asks for a key's value."""
 
     EVENT = "abd.query"
     operation: Operation
@@ -43,16 +43,16 @@ class Query(Named):
 
 @dataclass(frozen=True, slots=True)
 class Answer(Named):
-    """What the server stores for the key."""
+    """The value that the server stores for the key."""
 
     EVENT = "abd.answer"
     operation: Operation
-    found: Versioned
+    stored: Versioned
 
 
 @dataclass(frozen=True, slots=True)
 class Update(Named):
-    """Store this value, unless you have a newer one."""
+    """Asks the server to store this value, unless it has a newer one."""
 
     EVENT = "abd.update"
     operation: Operation
@@ -62,7 +62,7 @@ class Update(Named):
 
 @dataclass(frozen=True, slots=True)
 class Acknowledge(Named):
-    """The server stores the value of this tag, or a newer one."""
+    """Confirms that the server stores the value with this tag, or a newer one."""
 
     EVENT = "abd.acknowledge"
     operation: Operation

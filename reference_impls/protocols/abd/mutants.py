@@ -1,4 +1,4 @@
-"""The quorum register with one rule broken each, for checks to find."""
+"""Mutants of the quorum register, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from random import Random
 
 from reference_impls.protocols.abd.messages import Versioned
-from reference_impls.protocols.abd.node import AbdNode, UnderWay
+from reference_impls.protocols.abd.node import AbdNode, PendingOperation
 from reference_impls.runtime.plan import Bug
 from reference_impls.workloads.kv import Mix, Quota
 from reference_impls.workloads.kv_workload import KvClients
@@ -15,14 +15,14 @@ from tracekit.protocols import Mutant
 
 
 class NoWriteBack(AbdNode):
-    """Returns what it has read, though perhaps nobody else stores it."""
+    """Returns what it has read without writing it back, although no other server may store it."""
 
-    def _after_query(self, current: UnderWay, newest: Versioned) -> None:
+    def _after_query(self, current: PendingOperation, newest: Versioned) -> None:
         self._complete(current, newest)
 
 
 class SloppyQuorum(AbdNode):
-    """Is content with one server fewer than a majority, in both rounds."""
+    """Waits for one server fewer than a majority, in both rounds."""
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         super().__init__(name, members, random)
@@ -30,7 +30,7 @@ class SloppyQuorum(AbdNode):
 
 
 def _mostly_reads(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """All of one register: a value that few servers store is missed only by a read that follows at once."""
+    """Uses a single register, because only an immediate read can miss a value that few servers store."""
     return ("read", "k1", None) if random.random() < 0.7 else ("write", "k1", quota.new)
 
 

@@ -1,4 +1,4 @@
-"""A server of the register, which also carries out operations for the clients that ask it."""
+"""A server of the register. It also coordinates operations for the clients that ask it."""
 
 from __future__ import annotations
 
@@ -24,29 +24,29 @@ from reference_impls.workloads.store_messages import Request, Response
 
 
 @dataclass
-class UnderWay:
-    """An operation that is carried out for a client.
+class PendingOperation:
+    """An operation that the server is coordinating for a client.
 
     Attributes
     ----------
-    found: first round: what each server that has answered stores.
-    new: second round: what is to be stored; None during the first round.
-    acknowledged: second round: the servers that store it.
+    replies: in the first round, the value of each server that has responded.
+    new: the value to store in the second round, or None during the first.
+    acknowledged: in the second round, the servers that have stored it.
     """
 
     command: Command
-    found: dict[str, Versioned] = field(default_factory=dict)
+    replies: dict[str, Versioned] = field(default_factory=dict)
     new: Versioned | None = None
     acknowledged: set[str] = field(default_factory=set)
 
     @property
     def operation(self) -> Operation:
-        """As messages name it."""
+        """The id that messages use for this operation."""
         return Operation(self.command.client, self.command.number)
 
 
 class AbdNode:
-    """One server; a majority of them has to be up and connected for operations to be answered."""
+    """One server. Operations complete only while a majority of the servers is up and connected."""
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         self.name = name
@@ -54,25 +54,25 @@ class AbdNode:
         self.quorum = len(members) // 2 + 1
         self.stored: dict[str, Versioned] = {}
         self.written: dict[str, tuple[int, Versioned]] = {}
-        self.under_way: dict[str, UnderWay] = {}
+        self.pending: dict[str, PendingOperation] = {}
         self._effects: list[Effect] = []
 
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """What was acknowledged was made stable before, and so was the tag of every write that had begun to spread."""
+        """Restores every acknowledged value, and the tag of every write that had started to propagate."""
         self.stored = dict(stable.cells.get("stored", {}))
         self.written = dict(stable.cells.get("written", {}))
         return [Note({}, "abd.restart" if stable.cells else "abd.init"), Persist({"stored": dict(self.stored)})]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A client's request, or a message of either round."""
+        """Handles a client's request, or a message of either round."""
         self._effects = []
         self._handle(sender, message)
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """There are no timers: a client that waits too long asks again."""
+        """There are no timers, because a client that waits too long retries."""
         return []
 
     def _handle(self, sender: str, message: Any) -> None:
@@ -88,7 +88,7 @@ class AbdNode:
             self._on_acknowledge(sender, message)
 
     def _send(self, to: str, message: Message) -> None:
-        """To itself without a network."""
+        """Sends a message. One to itself bypasses the network."""
         if to == self.name:
             self._handle(self.name, message)
         else:
@@ -97,7 +97,7 @@ class AbdNode:
     # The server: ABD, section 3; Lynch & Shvartsman, section 4
 
     def _on_update(self, sender: str, message: Update) -> None:
-        """Adopts a newer value and acknowledges, be the value newer or not."""
+        """Adopts the value if it is newer, and acknowledges it either way."""
         if message.new.tag > self.stored.get(message.key, INITIAL).tag:
             self.stored[message.key] = message.new
             self._effects.append(Persist({"stored": dict(self.stored)}))
@@ -106,58 +106,58 @@ class AbdNode:
     # The coordinator: every operation is two rounds, each of which waits for a majority
 
     def _on_request(self, command: Command) -> None:
-        """A new operation begins; one that is under way asks again those who have not answered.
+        """Starts an operation. For one in progress, asks the servers that have not responded again.
 
-        A write that had its tag before a crash goes on with it: with a second tag it would be written twice.
+        A write that got its tag before a crash keeps it, because with a second tag it would be written twice.
         """
         client, number = command.client, command.number
-        current = self.under_way.get(client)
+        current = self.pending.get(client)
         last, new = self.written.get(client, (0, INITIAL))
         if number < max(last, current.command.number if current else 0):
-            return  # a copy that has come too late
+            return  # a late duplicate
         if current is None or number > current.command.number:
-            current = self.under_way[client] = UnderWay(command, new=new if number == last else None)
+            current = self.pending[client] = PendingOperation(command, new=new if number == last else None)
         self._ask(current)
 
-    def _ask(self, current: UnderWay) -> None:
-        """Asks every server that has not answered in this round, itself last."""
+    def _ask(self, current: PendingOperation) -> None:
+        """Asks every server that has not responded in this round, itself last."""
         operation, key, new = current.operation, current.command.key, current.new
         message = Query(operation, key) if new is None else Update(operation, key, new)
-        answered = set(current.found if new is None else current.acknowledged)
+        responded = set(current.replies if new is None else current.acknowledged)
         for server in (*self.others, self.name):
-            if server not in answered:
+            if server not in responded:
                 self._send(server, message)
 
-    def _current(self, operation: Operation) -> UnderWay | None:
-        current = self.under_way.get(operation.client)
+    def _current(self, operation: Operation) -> PendingOperation | None:
+        current = self.pending.get(operation.client)
         return current if current and current.operation == operation else None
 
     def _on_answer(self, sender: str, message: Answer) -> None:
-        """First round: the newest of what a majority stores is at least as new as every completed operation's value."""
+        """First round: the newest value of a majority is at least as new as that of every completed operation."""
         current = self._current(message.operation)
         if current is None or current.new is not None:
             return
-        current.found[sender] = message.found
-        if len(current.found) < self.quorum:
+        current.replies[sender] = message.stored
+        if len(current.replies) < self.quorum:
             return
-        newest = max(current.found.values(), key=lambda found: found.tag)
+        newest = max(current.replies.values(), key=lambda reply: reply.tag)
         command = current.command
         if command.f == "read":
             self._after_query(current, newest)
             return
-        # Several writers: the next number, and the writer's name where two choose the same (Lynch & Shvartsman)
+        # With multiple writers, the writer's name breaks ties between equal numbers (Lynch & Shvartsman).
         current.new = Versioned(Tag(newest.tag.number + 1, command.client), command.value)
         self.written[command.client] = command.number, current.new
         self._effects.append(Persist({"written": dict(self.written)}))
         self._ask(current)
 
-    def _after_query(self, current: UnderWay, newest: Versioned) -> None:
-        """A reader writes back what it is about to return, so that no later read returns less (ABD, section 3)."""
+    def _after_query(self, current: PendingOperation, newest: Versioned) -> None:
+        """A reader writes back its result, so that no later read returns an older one (ABD, section 3)."""
         current.new = newest
         self._ask(current)
 
     def _on_acknowledge(self, sender: str, message: Acknowledge) -> None:
-        """Second round: a majority stores the value."""
+        """Second round: completes the operation once a majority stores the value."""
         current = self._current(message.operation)
         if current is None or current.new is None or current.new.tag != message.tag:
             return
@@ -165,6 +165,6 @@ class AbdNode:
         if len(current.acknowledged) >= self.quorum:
             self._complete(current, current.new)
 
-    def _complete(self, current: UnderWay, result: Versioned) -> None:
-        del self.under_way[current.command.client]
+    def _complete(self, current: PendingOperation, result: Versioned) -> None:
+        del self.pending[current.command.client]
         self._effects.append(Reply(current.command.client, Response(current.command.number, result.value)))

@@ -1,4 +1,4 @@
-"""The quorum register as tracekit offers it."""
+"""The design of the quorum register: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ben-Or's protocol with one rule broken each, for checks to find."""
+"""Mutants of Ben-Or's protocol, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from tracekit.protocols import Mutant
 
 
 class DecideEarly(BenOr):
-    """Decides on a single proposal; others may have seen none."""
+    """Decides on a single proposal, although others may have seen none."""
 
-    def _enough(self) -> int:
+    def _proposals_needed(self) -> int:
         return 1
 
 
 class CoinFirst(BenOr):
-    """Flips a coin instead of beginning with its input."""
+    """Starts from a coin flip instead of its input."""
 
     def _first_estimate(self, value: int) -> int:
         return self.random.randrange(2)
@@ -33,4 +33,4 @@ BUGS = by_name(
         CoinFirst,
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -1,4 +1,4 @@
-"""A process as a pure state machine. "Step 1" and so on are those of the paper's protocol A."""
+"""A process as a pure state machine. Step numbers refer to the paper's protocol A."""
 
 from __future__ import annotations
 
@@ -12,22 +12,22 @@ from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, 
 from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
-PATIENCE = 50 * MILLISECOND
-"""How long the coordinator's estimate is waited for: longer than it takes where delays have a bound."""
-AGAIN = 150 * MILLISECOND
-"""After so long in one step, what was said there is said again."""
+COORDINATOR_TIMEOUT = 50 * MILLISECOND
+"""How long to wait for the coordinator's estimate. It exceeds the network's delay bound, if there is one."""
+RETRANSMIT = 150 * MILLISECOND
+"""A process resends its message after this long in one step."""
 
 COORDINATE, REPORT, PROPOSE, TELL = "coordinate", "report", "propose", "tell"
 
 
 @dataclass(frozen=True, slots=True)
-class Said:
-    """What a process says in a step.
+class StepMessage:
+    """A process's message in one step.
 
     Attributes
     ----------
-    value: 0 or 1; None: no value has a majority.
-    asks: whether it is said again, by somebody who waits to hear what others said there.
+    value: 0 or 1, or None if no value has a majority.
+    asks: whether this is a retransmission, which also asks for the receiver's message of that step.
     """
 
     step: str
@@ -38,22 +38,22 @@ class Said:
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return f"consensus.{self.step}"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
-        about = {"consensus.instance": self.instance, "consensus.message_round": self.round}
-        return about if self.value is None else {**about, "consensus.message_value": self.value}
+        """The fields of its rows."""
+        fields = {"consensus.instance": self.instance, "consensus.message_round": self.round}
+        return fields if self.value is None else {**fields, "consensus.message_value": self.value}
 
 
 Step = tuple[int, int, str]
-"""Instance, round, and what is said."""
+"""An instance, a round, and a step of that round."""
 
 
-def proposed(place: int, instance: int) -> int:
-    """What a process proposes: mostly both values occur; in every fourth instance all propose the same."""
-    return instance // 4 % 2 if instance % 4 == 0 else place % 2
+def proposed(index: int, instance: int) -> int:
+    """A process's input. Usually both values occur, but in every fourth instance all inputs are the same."""
+    return instance // 4 % 2 if instance % 4 == 0 else index % 2
 
 
 class BenOr:
@@ -61,29 +61,30 @@ class BenOr:
 
     Parameters
     ----------
-    place: its place among the members.
-    coin: whether it flips one; else rounds have coordinators.
+    index: its index among the members.
+    coin: whether it flips a coin. Otherwise rounds have coordinators.
 
     Attributes
     ----------
-    f: how many may crash; nobody waits for more than the others.
-    estimate: the value that it holds.
-    said, heard: what it said in each step, and what it heard from whom; heard only of steps to come.
-    decisions: by instance; stable.
+    f: how many processes may crash. A step waits for all but f.
+    estimate: its current value.
+    sent: its own message in each step.
+    received: the value from each sender, for the current round and later ones.
+    decisions: its decision in each instance. They are persisted.
     """
 
-    def __init__(self, name: str, members: Sequence[str], random: Random, place: int, coin: bool) -> None:
+    def __init__(self, name: str, members: Sequence[str], random: Random, index: int, coin: bool) -> None:
         self.name = name
         self.members = members
         self.others = [member for member in members if member != name]
         self.random = random
-        self.place = place
+        self.index = index
         self.coin = coin
         self.f = (len(members) - 1) // 2
         self.instance, self.round, self.step = 0, 0, ""
         self.estimate = 0
-        self.said: dict[Step, Said] = {}
-        self.heard: dict[Step, dict[str, int | None]] = {}
+        self.sent: dict[Step, StepMessage] = {}
+        self.received: dict[Step, dict[str, int | None]] = {}
         self.decisions: dict[int, int] = {}
         self._logged = 0
         self._effects: list[Effect] = []
@@ -91,7 +92,7 @@ class BenOr:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins, or goes on where it was: by what it has said, it stands."""
+        """Starts, or resumes where it was. It stays bound by the messages that it has sent."""
         started = "started" in stable.cells
         self._effects = [Note({}, "consensus.restart" if started else "consensus.init"), Persist({"started": True})]
         self.decisions = dict(stable.cells.get("decisions", {}))
@@ -100,16 +101,16 @@ class BenOr:
             self.instance = max(self.decisions, default=0)
             self._begin()
             return self._effects
-        self.said = {(said.instance, said.round, said.step): said for said in stable.log}
+        self.sent = {(own.instance, own.round, own.step): own for own in stable.log}
         self._logged = len(stable.log)
         self.instance, self.round, self.step = last.instance, last.round, last.step
-        self.estimate = next(said.value for said in reversed(stable.log) if said.step != PROPOSE)
-        self.heard = {at: {self.name: said.value} for at, said in self.said.items()}
-        self._say_again()
+        self.estimate = next(own.value for own in reversed(stable.log) if own.step != PROPOSE)
+        self.received = {at: {self.name: own.value} for at, own in self.sent.items()}
+        self._retransmit()
         return self._effects
 
-    def on_message(self, now_ns: int, sender: str, message: Said) -> Sequence[Effect]:
-        """Takes down what is about this step or a later one, and answers who asks about an earlier one."""
+    def on_message(self, now_ns: int, sender: str, message: StepMessage) -> Sequence[Effect]:
+        """Stores messages for this round or a later one, and responds to requests about earlier steps."""
         self._effects = []
         at = (message.instance, message.round, message.step)
         if message.step == TELL:
@@ -118,34 +119,34 @@ class BenOr:
             return self._effects
         if message.instance in self.decisions:
             if message.asks:
-                decision = Said(TELL, message.instance, message.round, self.decisions[message.instance])
+                decision = StepMessage(TELL, message.instance, message.round, self.decisions[message.instance])
                 self._effects.append(Send(sender, decision))
             return self._effects
-        if message.asks and at in self.said:
-            self._effects.append(Send(sender, self.said[at]))
+        if message.asks and at in self.sent:
+            self._effects.append(Send(sender, self.sent[at]))
         if (message.instance, message.round) >= (self.instance, self.round):
-            self.heard.setdefault(at, {})[sender] = message.value
-            self._go_on()
+            self.received.setdefault(at, {})[sender] = message.value
+            self._advance_all()
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The coordinator was waited for long enough, or somebody's message seems to be lost."""
+        """Stops waiting for the coordinator, or retransmits because a message seems to be lost."""
         self._effects = []
         if name == "again":
-            self._say_again()
+            self._retransmit()
         elif self.step == COORDINATE:
-            self._say(REPORT, self.estimate)
-            self._go_on()
+            self._broadcast(REPORT, self.estimate)
+            self._advance_all()
         return self._effects
 
     # Steps
 
     def _begin(self) -> None:
-        """The next instance, with a new input."""
+        """Starts the next instance with a new input."""
         self.instance, self.round = self.instance + 1, 0
-        self.said, self._logged = {}, 0
-        self.estimate = self._first_estimate(proposed(self.place, self.instance))
-        input_ = {"consensus.instance": self.instance, "consensus.value": proposed(self.place, self.instance)}
+        self.sent, self._logged = {}, 0
+        self.estimate = self._first_estimate(proposed(self.index, self.instance))
+        input_ = {"consensus.instance": self.instance, "consensus.value": proposed(self.index, self.instance)}
         self._effects.append(Note(input_, "consensus.begin"))
         self._next_round()
 
@@ -155,67 +156,69 @@ class BenOr:
 
     def _next_round(self) -> None:
         self.round += 1
-        self.heard = {at: heard for at, heard in self.heard.items() if at[:2] >= (self.instance, self.round)}
-        about = {"consensus.instance": self.instance, "consensus.round": self.round, "consensus.value": self.estimate}
-        self._effects.append(Note(about, "consensus.round"))
+        self.received = {
+            at: received for at, received in self.received.items() if at[:2] >= (self.instance, self.round)
+        }
+        fields = {"consensus.instance": self.instance, "consensus.round": self.round, "consensus.value": self.estimate}
+        self._effects.append(Note(fields, "consensus.round"))
         if self.coin:
-            self._say(REPORT, self.estimate)
+            self._broadcast(REPORT, self.estimate)
         elif self.members[(self.round - 1) % len(self.members)] == self.name:
-            self._say(COORDINATE, self.estimate)
-            self._say(REPORT, self.estimate)
+            self._broadcast(COORDINATE, self.estimate)
+            self._broadcast(REPORT, self.estimate)
         else:
             self.step = COORDINATE
-            self._effects += CancelTimer("again"), SetTimer("coordinator", PATIENCE)
+            self._effects += CancelTimer("again"), SetTimer("coordinator", COORDINATOR_TIMEOUT)
 
-    def _say(self, step: str, value: int | None) -> None:
-        """To all others, and to itself; stable before, so that it never says anything else there."""
+    def _broadcast(self, step: str, value: int | None) -> None:
+        """Broadcasts a value, also to itself. It is persisted first, so the process never contradicts itself."""
         self.step = step
-        said = Said(step, self.instance, self.round, value)
-        self.said[self.instance, self.round, step] = said
-        self.heard.setdefault((self.instance, self.round, step), {})[self.name] = value
-        self._effects.append(Persist({}, self._logged + 1, (said,)))
+        own = StepMessage(step, self.instance, self.round, value)
+        self.sent[self.instance, self.round, step] = own
+        self.received.setdefault((self.instance, self.round, step), {})[self.name] = value
+        self._effects.append(Persist({}, self._logged + 1, (own,)))
         self._logged += 1
-        self._effects += (Send(other, said) for other in self.others)
-        self._effects.append(SetTimer("again", AGAIN))
+        self._effects += (Send(other, own) for other in self.others)
+        self._effects.append(SetTimer("again", RETRANSMIT))
 
-    def _say_again(self) -> None:
-        said = self.said.get((self.instance, self.round, self.step))
-        if said is not None:
-            self._effects += (Send(other, replace(said, asks=True)) for other in self.others)
-            self._effects.append(SetTimer("again", AGAIN))
+    def _retransmit(self) -> None:
+        own = self.sent.get((self.instance, self.round, self.step))
+        if own is not None:
+            self._effects += (Send(other, replace(own, asks=True)) for other in self.others)
+            self._effects.append(SetTimer("again", RETRANSMIT))
 
-    def _go_on(self) -> None:
-        """As many steps as what was heard allows."""
+    def _advance_all(self) -> None:
+        """Takes as many steps as the received messages allow."""
         while self._advance():
             pass
 
     def _advance(self) -> bool:
-        heard = self.heard.get((self.instance, self.round, self.step), {})
+        received = self.received.get((self.instance, self.round, self.step), {})
         if self.step == COORDINATE:
-            if not heard:
+            if not received:
                 return False
-            self.estimate = next(value for value in heard.values() if value is not None)
+            self.estimate = next(value for value in received.values() if value is not None)
             self._effects.append(CancelTimer("coordinator"))
-            self._say(REPORT, self.estimate)
+            self._broadcast(REPORT, self.estimate)
             return True
-        if len(heard) < len(self.members) - self.f:
+        if len(received) < len(self.members) - self.f:
             return False
         if self.step == REPORT:
-            self._say(PROPOSE, self._majority(heard))
+            self._broadcast(PROPOSE, self._majority(received))
         else:
-            self._conclude(Counter(value for value in heard.values() if value is not None))
+            self._conclude(Counter(value for value in received.values() if value is not None))
         return True
 
     def _majority(self, reports: Mapping[str, int | None]) -> int | None:
-        """Step 2: the value that more than half of all have reported, if there is one."""
+        """Step 2: the value that more than half of all processes have reported, if there is one."""
         value, count = Counter(reports.values()).most_common(1)[0]
         return value if 2 * count > len(self.members) else None
 
     def _conclude(self, proposals: Counter[int]) -> None:
-        """Step 3: more than f proposals of v decide v; one makes it the estimate; without any, a coin is flipped."""
+        """Step 3: decides v after more than f proposals of it, adopts v after one, and otherwise flips a coin."""
         if proposals:
             value, count = proposals.most_common(1)[0]
-            if count >= self._enough():
+            if count >= self._proposals_needed():
                 self._decide(value)
                 return
             self.estimate = value
@@ -223,13 +226,13 @@ class BenOr:
             self.estimate = self.random.randrange(2)
         self._next_round()
 
-    def _enough(self) -> int:
-        """How many proposals decide: then everybody sees one of them at least."""
+    def _proposals_needed(self) -> int:
+        """The proposals needed to decide. With this many, every process sees at least one of them."""
         return self.f + 1
 
     def _decide(self, value: int) -> None:
         self.decisions[self.instance] = value
         self._effects.append(Persist({"decisions": dict(self.decisions)}))
-        about = {"consensus.instance": self.instance, "consensus.value": value}
-        self._effects.append(Note(about, "consensus.decide"))
+        fields = {"consensus.instance": self.instance, "consensus.value": value}
+        self._effects.append(Note(fields, "consensus.decide"))
         self._begin()

@@ -1,4 +1,4 @@
-"""Ben-Or's consensus as tracekit offers it."""
+"""The design of Ben-Or's consensus: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from reference_impls.runtime.world import Stage
 from tracekit.protocols import Setting, Simulation
 
 GRACE = SECOND // 200
-"""The run goes on for so long, so that who is behind can decide as well."""
-STANDSTILL = 5 * SECOND
-"""After so long without a new round, too many are down for good."""
+"""The run continues for this long, so that lagging processes can decide too."""
+STALL_TIMEOUT = 5 * SECOND
+"""If no round starts for this long, too many processes are permanently down."""
 
 
 class Rounds:
-    """Lets the processes go on until one has gone through so many rounds, of however many instances."""
+    """Runs until one process has completed the requested number of rounds, across all instances."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.total = simulation.operations
@@ -39,7 +39,7 @@ class Rounds:
         """There are no clients."""
 
     def ended(self, name: str) -> None:
-        """No process ends by itself."""
+        """No process finishes by itself."""
 
     def _begun(self, name: str) -> None:
         self.begun[name] += 1
@@ -58,11 +58,11 @@ class Rounds:
         if rounds == before:
             self._end()
         elif not self.over:
-            self.stage.later(STANDSTILL, lambda: self._watch(rounds))
+            self.stage.later(STALL_TIMEOUT, lambda: self._watch(rounds))
 
 
-def _arguments(simulation: Simulation, place: int) -> Mapping[str, Any]:
-    return {"place": place, "coin": simulation.settings["coin"] == "flipped"}
+def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
+    return {"index": index, "coin": simulation.settings["coin"] == "flipped"}
 
 
 DESIGN = Design(

@@ -15,15 +15,15 @@ from reference_impls.workloads.store_messages import Named
 
 ATTACK, RETREAT = "attack", "retreat"
 ROUND = 40_000_000
-"""ns: longer than a message takes, and than clocks differ."""
+"""The length of a round in ns. It exceeds the message delay and the clock skew."""
 
 Path = tuple[str, ...]
-"""The commander, then each lieutenant that has passed his order on."""
+"""The commander, followed by each lieutenant that has relayed the order."""
 
 
 @dataclass(frozen=True, slots=True)
 class Order(Named):
-    """The last general of the path says what the one before him has told him."""
+    """The last general on the path relays the order that it got from the previous one."""
 
     EVENT = "generals.order"
     battle: int
@@ -35,17 +35,17 @@ class Order(Named):
 
 
 class General:
-    """One general, in all battles.
+    """One general, across all battles.
 
     Parameters
     ----------
-    m: how many traitors there may be.
-    battles: how many are fought.
+    m: the maximum number of traitors.
+    battles: the number of battles.
 
     Attributes
     ----------
-    battle, round: the current one; messages that come in another one come too late.
-    heard: what he was told in this battle, by path.
+    battle, round: the current battle and round. Messages for any other are ignored.
+    received: the orders received in this battle, by path.
     """
 
     def __init__(self, name: str, members: Sequence[str], random: Random, m: int, battles: int) -> None:
@@ -55,68 +55,71 @@ class General:
         self.m = m
         self.battles = battles
         self.battle, self.round = 0, 0
-        self.heard: dict[Path, str] = {}
+        self.received: dict[Path, str] = {}
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """A general who was gone does not know what time it is, and is silent from then on."""
+        """A restarted general has lost track of the rounds, and stays silent from then on."""
         if stable.cells:
             return [Note({}, "generals.restart")]
         start: list[Effect] = [Note({}, "generals.init"), Persist({"started": True})]
         return [*start, SetTimer("1 0", ROUND)] if self.battles else start
 
     def on_message(self, now_ns: int, sender: str, message: Order) -> Sequence[Effect]:
-        """What comes in time counts; who says it is certain (A2)."""
+        """Stores an order that arrives in time. Its sender is authenticated (A2)."""
         if (message.battle, len(message.path)) == (self.battle, self.round + 1) and message.path[-1] == sender:
-            self.heard[message.path] = message.order
+            self.received[message.path] = message.order
         return []
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A round begins. In the first the commander speaks; in m others the lieutenants do; then they act."""
+        """Starts a round. The commander sends in the first, the lieutenants relay in the next m, and then they act."""
         self.battle, self.round = map(int, name.split())
         commander = self.members[(self.battle - 1) % len(self.members)]
         if self.round > self.m:
             return [*self._act(commander), *self._next(self.battle + 1, 0)]
-        said = self._command() if self.round == 0 and commander == self.name else self._pass_on(commander)
-        return [*said, *self._next(self.battle, self.round + 1)]
+        orders = self._command() if self.round == 0 and commander == self.name else self._relay(commander)
+        return [*orders, *self._next(self.battle, self.round + 1)]
 
     def _next(self, battle: int, number: int) -> Sequence[Effect]:
         return [SetTimer(f"{battle} {number}", ROUND)] if battle <= self.battles else []
 
     def _command(self) -> Iterable[Effect]:
-        """(1) The commander sends his value to every lieutenant (3)."""
+        """(1) The commander sends its value to every lieutenant (3)."""
         order = self.random.choice((ATTACK, RETREAT))
         yield Note({"generals.battle": self.battle, "generals.order": order}, "generals.command")
-        yield from self._tell((self.name,), order)
+        yield from self._send_order((self.name,), order)
 
-    def _pass_on(self, commander: str) -> Iterable[Effect]:
-        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that he has, or should have, got (3)."""
+    def _relay(self, commander: str) -> Iterable[Effect]:
+        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that it got or should have got (3)."""
         for path in self._paths(commander, self.round):
-            yield from self._tell((*path, self.name), self.heard.get(path, RETREAT))
+            yield from self._send_order((*path, self.name), self.received.get(path, RETREAT))
 
-    def _tell(self, path: Path, order: str) -> Iterable[Effect]:
+    def _send_order(self, path: Path, order: str) -> Iterable[Effect]:
         return [Send(other, Order(self.battle, path, order)) for other in self.members if other not in path]
 
     def _paths(self, commander: str, length: int) -> Iterator[Path]:
-        """All ways of a length that an order can come here."""
+        """All paths of this length along which an order can reach this general."""
         others = [name for name in self.members if name not in (commander, self.name)]
         if length and commander != self.name:
             yield from ((commander, *between) for between in permutations(others, length - 1))
 
     def _act(self, commander: str) -> Sequence[Effect]:
-        """(3) A lieutenant does what he has found; the commander knows his own order."""
+        """(3) A lieutenant obeys the order that it has determined. The commander knows its own."""
         order = self._use((commander,)) if commander != self.name else None
-        self.heard = {}
+        self.received = {}
         fields = {"generals.battle": self.battle, "generals.order": order}
         return [] if order is None else [Note(fields, "generals.obey")]
 
     def _use(self, path: Path) -> str:
-        """The value that he uses for what the last one of the path has told him: in OM(0) the one that he heard, else
-        the majority of that and of what the others say that they heard (3)."""
-        heard = self.heard.get(path, RETREAT)
+        """The value to use for the order that came along this path (3).
+
+        In OM(0) it is the value received. Otherwise it is the majority of that and of the values that the others
+        relayed.
+        """
+        received = self.received.get(path, RETREAT)
         if len(path) > self.m:
-            return heard
+            return received
         others = [name for name in self.members if name != self.name and name not in path]
-        return majority([heard, *(self._use((*path, other)) for other in others)])
+        return majority([received, *(self._use((*path, other)) for other in others)])
 
 
 def majority(values: Sequence[str]) -> str:

@@ -1,4 +1,4 @@
-"""The Byzantine generals as tracekit offers them."""
+"""The design of the Byzantine generals: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -14,24 +14,24 @@ from tracekit.protocols import Simulation
 
 
 def traitors(generals: int) -> int:
-    """m, where there are more than 3m generals (3)."""
+    """The largest m for which there are more than 3m generals (3)."""
     return (generals - 1) // 3
 
 
 def expected(simulation: Simulation) -> int:
-    """For how many traitors the generals run OM(m): as many as there may be, be that too many."""
+    """The m for which the generals run OM(m): the number of traitors allowed, even if that is too many."""
     return traitors(simulation.nodes) + (simulation.settings["faulty"] == "f+1")
 
 
 class Battles:
-    """One after the other; no client takes part."""
+    """Runs one battle after another, without clients."""
 
     def __init__(self, simulation: Simulation) -> None:
         self.simulation = simulation
         self.fought = 0
 
     def begin(self, stage: Stage) -> None:
-        """The generals keep the time; this waits for them."""
+        """The generals keep their own time, so this only waits for them."""
         self.stage = stage
         stage.later(ROUND, self._wait)
 
@@ -45,13 +45,13 @@ class Battles:
         self.stage.later((expected(self.simulation) + 2) * ROUND, self._wait)
 
     def completed(self, operations: int) -> None:
-        """No client has operations."""
+        """There are no clients."""
 
     def ended(self, name: str) -> None:
-        """No process ends by itself."""
+        """No process finishes by itself."""
 
 
-def _arguments(simulation: Simulation, place: int) -> Mapping[str, Any]:
+def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
     return {"m": expected(simulation), "battles": simulation.operations}
 
 

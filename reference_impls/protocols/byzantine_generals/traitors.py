@@ -1,4 +1,4 @@
-"""What traitors say, and one way in which loyal generals get it wrong."""
+"""The traitors' strategies, and one mutant of the loyal generals."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ class TwoFaced(Contrary):
 
 
 STRATEGIES: Mapping[str, type[Strategy]] = {**byzantine.STRATEGIES, "contrary": Contrary, "two-faced": TwoFaced}
-"""By the names of the setting `byzantine`."""
+"""The strategies, by their value of the `byzantine` setting."""
 
 
 class ObeyAtOnce(General):
-    """Does what the commander has told him, whatever the others heard."""
+    """Obeys the commander directly, whatever the others were told."""
 
     def _use(self, path: Path) -> str:
-        return self.heard.get(path, RETREAT)
+        return self.received.get(path, RETREAT)
 
 
 BUGS = by_name(
@@ -49,4 +49,4 @@ BUGS = by_name(
         settings={"byzantine": "two-faced"},
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -1,4 +1,4 @@
-"""The causal store with one rule broken each, for checks to find."""
+"""Mutants of the causal store, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tracekit.protocols import Mutant
 
 
 class DependenciesUnchecked(CausalReplica):
-    """Lets an update take effect when it arrives."""
+    """Applies an update as soon as it arrives."""
 
     def may_take_effect(self, update: Update) -> bool:
         return True

@@ -1,4 +1,4 @@
-"""The causal store as tracekit offers it."""
+"""The design of the causal store: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

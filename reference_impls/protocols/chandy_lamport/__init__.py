@@ -1,9 +1,8 @@
 """Chandy & Lamport, "Distributed Snapshots: Determining Global States of Distributed Systems", ACM TOCS 1985.
 
-To be read beside the paper: comments name its rules. Channels are reliable and FIFO, processes do not crash, as the
-paper supposes. Snapshots are taken again and again, several may be under way, and one may have several initiators; each
-has its own markers.
+Comments name the paper's rules. As the paper assumes, channels are reliable and FIFO, and processes do not crash.
+Snapshots are taken repeatedly. Several may be in progress, each with its own markers, and one may have several
+initiators.
 
-What the paper speaks of and this leaves out: collecting the recorded states at one process. Here the trace is where
-they come together.
+Not implemented: collecting the recorded states at one process. The trace does that here.
 """

@@ -1,4 +1,4 @@
-"""Chandy and Lamport's algorithm with one rule broken each, for the check to find."""
+"""Mutants of Chandy and Lamport's algorithm, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tracekit.protocols import Mutant
 
 
 class MarkerAfterMessage(ChandyLamportNode):
-    """Keeps its markers back until the next transfer has left."""
+    """Holds its markers back until it has sent the next transfer."""
 
     kept: list[Effect]
 
@@ -34,12 +34,12 @@ class MarkerAfterMessage(ChandyLamportNode):
 class LostChannelState(ChandyLamportNode):
     """Records every channel as empty."""
 
-    def _state(self, came: list[Transfer]) -> list[Transfer]:
+    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
         return []
 
 
 class RecordedTwice(ChandyLamportNode):
-    """Records its state anew with every marker; the markers that it has sent stand."""
+    """Records its state again on every marker, without sending new markers."""
 
     def on_control(self, sender: str, message: Marker) -> list[Effect]:
         again: list[Effect] = [] if self._first(message.snapshot) else [self.recorded(message.snapshot)]
@@ -47,7 +47,7 @@ class RecordedTwice(ChandyLamportNode):
 
 
 class MarkerNotForwarded(ChandyLamportNode):
-    """Sends markers where it is an initiator, and to one process only where it is not."""
+    """Sends all markers as an initiator, but otherwise only to one process."""
 
     def on_control(self, sender: str, message: Marker) -> list[Effect]:
         first = self._first(message.snapshot)
@@ -92,4 +92,4 @@ BUGS = by_name(
         MarkerNotForwarded,
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -11,7 +11,7 @@ from reference_impls.workloads.bank import BankNode, Transfer
 
 
 class Marker(NamedTuple):
-    """Says: what I sent before this one was sent before I recorded my state."""
+    """Separates the messages that the sender sent before recording its state from those after."""
 
     snapshot: int
 
@@ -24,12 +24,12 @@ class Marker(NamedTuple):
 
 
 class ChandyLamportNode(BankNode):
-    """The two rules of section 3, for any number of snapshots.
+    """Implements the two rules of section 3, for any number of snapshots.
 
     Attributes
     ----------
-    channels: for each snapshot in which it has recorded its state, what came in since then on each incoming channel
-        whose marker is still to come.
+    channels: for each snapshot that it has recorded, the transfers received since on each channel that still awaits its
+        marker.
     """
 
     def __init__(self, name: str, names: Sequence[str], random: Random, quota: int) -> None:
@@ -37,7 +37,7 @@ class ChandyLamportNode(BankNode):
         self.channels: dict[int, dict[str, list[Transfer]]] = {}
 
     def initiate(self) -> list[Effect]:
-        """Records spontaneously; several processes may do so at once."""
+        """Records its state spontaneously. Several processes may do so at once."""
         return self._record(max(self.channels, default=0) + 1)
 
     def on_control(self, sender: str, message: Marker) -> list[Effect]:
@@ -46,11 +46,11 @@ class ChandyLamportNode(BankNode):
         effects: list[Effect] = []
         if self._first(snapshot):
             effects += self._record(snapshot)
-        came = self.channels[snapshot].pop(sender, [])
-        return [*effects, self.channel_state(snapshot, sender, self._state(came))]
+        arrived = self.channels[snapshot].pop(sender, [])
+        return [*effects, self.channel_state(snapshot, sender, self._state(arrived))]
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """What comes in between recording and a channel's marker is the state of that channel."""
+        """A transfer that arrives between the recording and its channel's marker is part of that channel's state."""
         for channels in self.channels.values():
             if sender in channels:
                 channels[sender].append(transfer)
@@ -60,12 +60,12 @@ class ChandyLamportNode(BankNode):
         return snapshot not in self.channels
 
     def _record(self, snapshot: int) -> list[Effect]:
-        """Marker-sending rule: one marker along each channel, before any further message along it."""
+        """Marker-sending rule: sends one marker along each channel, before any further message."""
         self.channels[snapshot] = {other: [] for other in self.others}
         return [self.recorded(snapshot), *self._markers(snapshot)]
 
     def _markers(self, snapshot: int) -> list[Effect]:
         return [Send(other, Marker(snapshot)) for other in self.others]
 
-    def _state(self, came: list[Transfer]) -> list[Transfer]:
-        return came
+    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
+        return arrived

@@ -1,4 +1,4 @@
-"""Chandy and Lamport's snapshots as tracekit offers them: promises, faults, mutants, workload."""
+"""The design of Chandy and Lamport's snapshots: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

@@ -1,11 +1,11 @@
-"""A node's place on the ring: its neighbours, and how it keeps them right (Zave 2017; Stoica et al. 2003, IV-E)."""
+"""A node's neighbours on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
 
 from __future__ import annotations
 
 from itertools import takewhile
 
 from reference_impls.protocols.dht.messages import AskLinks, Links, Notify
-from reference_impls.protocols.dht.procedures import Ask, Steps, Tell
+from reference_impls.protocols.dht.procedures import Ask, Procedure, Tell
 from reference_impls.protocols.dht.ring import Peer, between
 
 
@@ -14,13 +14,13 @@ class ChordNode:
 
     Parameters
     ----------
-    length: how many successors it remembers.
+    length: the length of its successor list.
 
     Attributes
     ----------
-    known: whether it is part of the ring: a predecessor that is knows it.
-    sure: whether its first successor is the next node, as far as it can know; not so while it looks for a new one.
-    fingers: nodes at half of the circle, a quarter, an eighth, ..., by the exponent (Stoica et al. 2003, IV-D).
+    known: whether it is a member of the ring, because a member has it as its successor.
+    sure: whether its first successor is the next node, as far as it can tell. False while it looks for a new one.
+    fingers: the nodes at a half of the circle, a quarter, an eighth and so on, by exponent (Stoica et al. 2003, IV-D).
     """
 
     def __init__(
@@ -41,13 +41,15 @@ class ChordNode:
 
     @property
     def successor(self) -> Peer | None:
-        """The next node, unless it looks for it."""
+        """The next node, or None while it is looking for one."""
         return self.successors[0] if self.sure else None
 
-    def stabilize(self) -> Steps[None]:
-        """Takes the next live node for its successor, and that one's successors for its own; then notifies it.
+    def stabilize(self) -> Procedure[None]:
+        """Adopts the next live node as its successor, copies that node's successor list, and notifies it.
 
-        Zave's steps "stabilize from successor" and "stabilize from predecessor", as often as they find a closer node.
+        These are Zave's steps "stabilize from successor" and "stabilize from predecessor", repeated while they find a
+        closer
+        node.
         """
         while (links := (yield self._ask(self.successors[0]))) is None:
             self.sure = False
@@ -56,14 +58,14 @@ class ChordNode:
         while between(self.position, links.predecessor.position, successor.position):
             answer = yield self._ask(links.predecessor)
             if answer is None:
-                break  # only a live node may take the place of a live one (Zave 2012 shows what happens else)
+                break  # only a live node may replace a live one (Zave 2012 shows what happens otherwise)
             successor, links = links.predecessor, answer
         self._adopt(successor, links)
         self.sure |= answer is not None
         yield Tell(successor.host, Notify(successor.position, self.peer, self.known))
 
-    def rectify(self, candidate: Peer, known: bool) -> Steps[None]:
-        """Takes a node that notifies it for its predecessor, if the one it has is farther away or has failed."""
+    def rectify(self, candidate: Peer, known: bool) -> Procedure[None]:
+        """Adopts a notifying node as its predecessor, if the current one is farther away or has failed."""
         before = self.predecessor
         if candidate != before and not between(before.position, candidate.position, self.position):
             alive = yield self._ask(before)
@@ -73,9 +75,9 @@ class ChordNode:
         self.known |= known
 
     def _adopt(self, successor: Peer, links: Links) -> None:
-        """On a ring of few nodes the list ends before it comes back to this one."""
-        behind = takewhile(lambda peer: peer != self.peer, links.successors)
-        self.successors = (successor, *behind)[: self.length] if successor != self.peer else (self.peer,)
+        """Takes over a successor and its list. On a small ring, the list ends before it wraps around to this node."""
+        following = takewhile(lambda peer: peer != self.peer, links.successors)
+        self.successors = (successor, *following)[: self.length] if successor != self.peer else (self.peer,)
 
     @staticmethod
     def _ask(peer: Peer) -> Ask:

@@ -1,4 +1,4 @@
-"""Clients who put keys and get them, while an administrator lets hosts leave the ring and join it again."""
+"""Clients that put and get keys, while an administrator makes hosts leave the ring and rejoin it."""
 
 from __future__ import annotations
 
@@ -19,19 +19,21 @@ from reference_impls.workloads.store_messages import Request
 from tracekit.protocols import Simulation
 
 PAUSE = (300 * MILLISECOND, 600 * MILLISECOND)
-"""Between two orders."""
+"""The range of the pause between two orders."""
 SETTLE = 2 * SECOND
-"""How long the run goes on, healed and without clients, until all keys are where they belong."""
+"""How long the run continues without faults or clients, so that all keys can reach their hosts."""
 
 
 def founders(nodes: Sequence[str], copies: int) -> Sequence[str]:
-    """The hosts that begin the ring and never leave it, with more nodes than a node remembers successors: a stable
-    base (Zave 2015)."""
+    """The hosts that found the ring and never leave it.
+
+    They have more nodes than a successor list is long, which makes them a stable base (Zave 2015).
+    """
     return nodes[: successors_needed(copies, 1) + 1]
 
 
 def _put_or_get(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Half puts, each of a new key; half gets, some of keys that another client may have put."""
+    """Chooses half puts of new keys and half gets. Some gets are for keys that another client may have put."""
     if random.random() < 0.5 or not quota.seen:
         return "write", f"k{quota.new}", quota.new
     if random.random() < 0.3:
@@ -41,13 +43,13 @@ def _put_or_get(quota: Quota, random: Random) -> tuple[str, str, str | None]:
 
 @dataclass
 class Agenda:
-    """What the administrator is told while it runs. over: whether there is nothing more to do."""
+    """State that the workload shares with the administrator. over: whether it should stop."""
 
     over: bool = False
 
 
 class Administrator:
-    """Lets one host after the other leave, and come back some time later."""
+    """Makes one host at a time leave, and rejoin some time later."""
 
     def __init__(self, hosts: Sequence[str], agenda: Agenda, random: Random) -> None:
         self.hosts = hosts
@@ -56,11 +58,11 @@ class Administrator:
         self.away = ""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins after a pause."""
+        """Starts after a pause."""
         return [self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time for the next order."""
+        """Sends the next order."""
         if self.agenda.over:
             return [Done()]
         host, leave = self.away or self.random.choice(self.hosts), not self.away
@@ -68,7 +70,7 @@ class Administrator:
         return [Send(host, Order(leave)), self._pause()]
 
     def on_message(self, now_ns: int, sender: str, message: object) -> Sequence[Effect]:
-        """Nobody answers."""
+        """Orders have no responses."""
         return []
 
     def _pause(self) -> Effect:
@@ -76,7 +78,7 @@ class Administrator:
 
 
 class ChurnWorkload(KvWorkload):
-    """Clients, and an administrator beside them as long as they have something to do."""
+    """Runs clients, and an administrator for as long as they have work."""
 
     def begin(self, stage: Stage) -> None:
         """Starts the clients and the administrator."""
@@ -87,16 +89,16 @@ class ChurnWorkload(KvWorkload):
             stage.start("admin", partial(Administrator, hosts, self.agenda, stage.random("admin")))
 
     def ended(self, name: str) -> None:
-        """A client has ended, or the administrator."""
+        """Handles the end of a client or of the administrator."""
         if name in self.client_of:
             super().ended(name)
 
-    def _come_to_rest(self) -> None:
+    def _wind_down(self) -> None:
         self.agenda.over = True
         self.stage.heal()
         self.stage.end(SETTLE)
 
 
 def clients_and_churn(simulation: Simulation) -> Workload:
-    """The workload of a run."""
+    """Creates the workload of a run."""
     return ChurnWorkload(KvClients(Request, Mix(_put_or_get)), simulation)

@@ -1,7 +1,7 @@
-"""The copies of keys: a host sees to it that those that it holds are on all hosts where they belong, and only there.
+"""Replica placement. Each host makes sure that its keys are on all the hosts where they belong, and only there.
 
-A key's copies are at the nodes that follow it (Stoica et al. 2003, IV-E: "failure and replication"), on different hosts
-(DeCandia et al. 2007, 4.3).
+A key's replicas are at the nodes that follow it (Stoica et al. 2003, IV-E: "failure and replication"), on different
+hosts (DeCandia et al. 2007, 4.3).
 """
 
 from __future__ import annotations
@@ -11,13 +11,13 @@ from random import Random
 from typing import Any
 
 from reference_impls.protocols.dht.lookup import Lookups
-from reference_impls.protocols.dht.messages import Asked, AskLinks, Compare, Dropped, Keep, Step
-from reference_impls.protocols.dht.procedures import Ask, Steps, Tell
-from reference_impls.protocols.dht.ring import Peer, Shelf, in_arc, position_of
+from reference_impls.protocols.dht.messages import Asked, AskLinks, Compare, Dropped, Keep, Route
+from reference_impls.protocols.dht.procedures import Ask, Procedure, Tell
+from reference_impls.protocols.dht.ring import KeyTable, Peer, in_arc, position_of
 from reference_impls.runtime.effects import Note
 
 Replies = dict[Hashable, tuple[Peer, Any]]
-"""What hosts answered, each with the node by which it was asked."""
+"""The response of each host, with the node through which it was asked."""
 
 
 class Copies(Lookups):
@@ -29,33 +29,34 @@ class Copies(Lookups):
 
     Attributes
     ----------
-    shelf: the keys that it holds, with their values.
-    life: how often the host has started.
-    placed: for arcs, by the node that they belong to: where they begin, and the nodes whose hosts have all their keys.
+    table: the keys that it holds, with their values.
+    incarnation: how many times the host has started.
+    placed: for each arc, by its owner's position: where it starts, and the nodes whose hosts have all its keys.
     """
 
     def __init__(self, name: str, others: Sequence[str], bits: int, timeout: int, random: Random, copies: int) -> None:
         super().__init__(name, others, bits, timeout, random)
         self.copies = copies
-        self.shelf = Shelf()
+        self.table = KeyTable()
         self.placed: dict[int, tuple[int, tuple[Peer, ...]]] = {}
-        self.life = self.calls = 0
+        self.incarnation = self.calls = 0
 
     def place(self, key: str) -> int:
-        """The position by which a key finds its hosts."""
+        """The position that determines a key's hosts."""
         return position_of(key, self.bits)
 
     def replica(self, node: Peer) -> Hashable:
-        """What counts as one copy: nodes of one host fail together, so the host does."""
+        """What counts as one replica. It is the host, because the nodes of one host fail together."""
         return node.host
 
-    def rebalance(self, leaving: bool = False) -> Steps[None]:
-        """Looks after all keys that it holds, arc by arc.
+    def rebalance(self, leaving: bool = False) -> Procedure[None]:
+        """Places all the keys that it holds, arc by arc.
 
-        leaving: this host does not count, and everything is done when this ends; else arcs are placed side by side, so
-        that lost copies are soon made anew.
+        If it is `leaving`, this host does not count as a replica, and the procedure returns only when everything is
+        done.
+        Otherwise arcs are placed concurrently, so that lost replicas are replaced quickly.
         """
-        position = self.shelf.first(0)
+        position = self.table.first(0)
         while position is not None:
             step = yield from self.find(position)
             if step is None:
@@ -65,27 +66,27 @@ class Copies(Lookups):
             elif not self.is_placed(step):
                 self.run(self._place_arc(position))
             owner = step.successors[0].position
-            position = self.shelf.first(owner + 1) if owner >= position else None
+            position = self.table.first(owner + 1) if owner >= position else None
 
-    def is_placed(self, step: Step) -> bool:
-        """Whether an arc belongs to the same nodes as when they had all copies."""
+    def is_placed(self, step: Route) -> bool:
+        """Whether an arc still has the same holders as when it was last fully replicated."""
         holders: dict[Hashable, Peer] = {}
         for peer in step.successors:
             holders.setdefault(self.replica(peer), peer)
         arrangement = step.node.position, tuple(holders.values())[: self.copies]
         return self.placed.get(step.successors[0].position) == arrangement
 
-    def _place_arc(self, position: int, leaving: bool = False) -> Steps[None]:
-        """Copies the keys of an arc to those of its hosts that lack them; drops them if this is none of its hosts."""
+    def _place_arc(self, position: int, leaving: bool = False) -> Procedure[None]:
+        """Copies an arc's keys to those of its hosts that lack them, and drops them if this host is not one."""
         call = self.begin("rebalance", position)
         step = yield from self.find(position)
         if step is None:
             return
         owner = step.successors[0].position
-        keys = self.shelf.within(step.node.position, owner)
+        keys = self.table.within(step.node.position, owner)
         replies, complete = yield from self.ask_hosts(step, lambda node: Compare(node, tuple(keys)), leaving=leaving)
         for node, reply in replies.values():
-            items = tuple((key, self.shelf.values[key]) for key in reply.content if key in self.shelf.values)
+            items = tuple((key, self.table.values[key]) for key in reply.content if key in self.table.values)
             if items:
                 complete &= (yield Ask(node.host, Keep(node.position, call, items))) is not None
         if not complete:
@@ -99,13 +100,14 @@ class Copies(Lookups):
                 yield Tell(node.host, Dropped())
 
     def ask_hosts(
-        self, step: Step, question: Callable[[int], Asked], enough: Callable[[Replies], bool] | None = None,
+        self, step: Route, question: Callable[[int], Asked], enough: Callable[[Replies], bool] | None = None,
         leaving: bool = False,
-    ) -> Steps[tuple[Replies, bool]]:  # fmt: skip
-        """Asks the hosts where a position's keys belong: the first ones that follow it. Each node says who follows it.
+    ) -> Procedure[tuple[Replies, bool]]:  # fmt: skip
+        """Asks the hosts that should hold a position's keys, by following successor links from it.
 
-        enough: when to stop; None: when all have answered. Also says whether it came so far: a node may have failed, or
-        look for its successor.
+        `enough` says when to stop, by default when all have responded. Returns the replies and whether it got that far,
+        since
+        a node may have failed or be looking for its successor.
         """
         first = node = step.successors[0]
         replies: Replies = {}
@@ -118,33 +120,33 @@ class Copies(Lookups):
                 replies[self.replica(node)] = node, reply
             if reply.successor is None:
                 return replies, False
-            once_round = in_arc(node.position, first.position, reply.successor.position)
-            if once_round or (enough(replies) if enough else len(replies) == self.copies):
+            wrapped = in_arc(node.position, first.position, reply.successor.position)
+            if wrapped or (enough(replies) if enough else len(replies) == self.copies):
                 return replies, True
             node = reply.successor
 
     def store(self, call: str, items: Sequence[tuple[str, str]]) -> None:
-        """Holds these keys from now on."""
+        """Stores these keys."""
         for key, value in items:
-            if key not in self.shelf.values:
-                self.shelf.add(self.place(key), key, value)
+            if key not in self.table.values:
+                self.table.add(self.place(key), key, value)
                 self.note("store", key=key, position=position_of(key, self.bits), call=call)
 
     def drop(self, keys: Sequence[str]) -> None:
-        """Holds these keys no longer."""
-        self.shelf.remove(keys)
+        """Drops these keys."""
+        self.table.remove(keys)
         for key in keys:
             self.note("drop", key=key)
 
-    # What is recorded
+    # Recording
 
     def begin(self, name: str, position: int) -> str:
-        """Records that a lookup or a rebalancing begins; its name is unique in the run."""
+        """Records the start of a lookup or a rebalancing, and returns a name for it that is unique in the run."""
         self.calls += 1
-        call = f"{self.name}#{self.calls}" if self.life == 1 else f"{self.name}.{self.life}#{self.calls}"
+        call = f"{self.name}#{self.calls}" if self.incarnation == 1 else f"{self.name}.{self.incarnation}#{self.calls}"
         self.note(name, call=call, position=position)
         return call
 
     def note(self, name: str, **fields: Any) -> None:
-        """Records an event of the domain."""
+        """Records a ``dht.*`` event."""
         self.effects.append(Note({f"dht.{field}": value for field, value in fields.items()}, f"dht.{name}"))

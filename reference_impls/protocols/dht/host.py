@@ -1,4 +1,4 @@
-"""A host of the table: joins and leaves the ring with its nodes, looks after its keys, and serves clients."""
+"""A host of the table. It joins and leaves the ring with its nodes, maintains its keys, and serves clients."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from reference_impls.protocols.dht.messages import (
     Order,
     Question,
 )
-from reference_impls.protocols.dht.procedures import Steps, Wait
+from reference_impls.protocols.dht.procedures import Procedure, Wait
 from reference_impls.protocols.dht.ring import Peer, position_of
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply
 from reference_impls.runtime.process import Stable
@@ -31,9 +31,9 @@ from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.store_messages import Request, Response
 
 PERIOD = 100 * MILLISECOND
-"""How often a node stabilizes, unless something has changed; a host looks after its keys half as often."""
+"""The interval at which a node stabilizes while nothing changes. A host rebalances half as often."""
 ATTEMPTS = 20
-"""How often a client's request is tried before it is left to the client."""
+"""How many times a host tries a request before it leaves the retry to the client."""
 
 
 class DhtHost(Copies):
@@ -41,14 +41,15 @@ class DhtHost(Copies):
 
     Parameters
     ----------
-    ring: the nodes that begin the ring, in its order; a host that has none of them joins.
+    ring: the nodes of the initial ring, in order. A host that has none of them joins later.
     bits: the circle has 2^bits positions.
     virtual: how many nodes a host has.
     copies, timeout: see `Copies` and `Procedures`.
 
     Attributes
     ----------
-    on_ring: whether it is part of the ring, or joins it. leaving: whether it is about to leave.
+    on_ring: whether it is part of the ring or joining it.
+    leaving: whether it is about to leave.
     """
 
     make_node: type[ChordNode] = ChordNode
@@ -66,40 +67,43 @@ class DhtHost(Copies):
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """The first ring is there from the start, with all links right; everybody else joins, also after a crash."""
-        self.life = stable.cells.get("life", 0) + 1
-        self.number = self.life << 32  # no answer to a question from before a crash fits one of now
-        self.effects = [Note({}, "dht.init" if self.life == 1 else "dht.restart"), Persist({"life": self.life})]
-        if self.life > 1:
+        """The initial ring starts with correct links. Every other host joins, as does any host after a crash."""
+        self.incarnation = stable.cells.get("incarnation", 0) + 1
+        self.number = self.incarnation << 32  # so that responses from before a crash match no new question
+        self.effects = [
+            Note({}, "dht.init" if self.incarnation == 1 else "dht.restart"),
+            Persist({"incarnation": self.incarnation}),
+        ]
+        if self.incarnation > 1:
             self.note("reset")
-        for place, peer in enumerate(self.ring):
-            if peer.host == self.name and self.life == 1:
-                behind = (*self.ring[place + 1 :], *self.ring[:place])
-                self.nodes[peer.position] = self.make_node(peer, behind[-1], behind, self.length, known=True)
+        for index, peer in enumerate(self.ring):
+            if peer.host == self.name and self.incarnation == 1:
+                following = (*self.ring[index + 1 :], *self.ring[:index])
+                self.nodes[peer.position] = self.make_node(peer, following[-1], following, self.length, known=True)
                 self.on_ring = True
         for node in self.nodes.values():
-            self.run(self._live(node))
+            self.run(self._maintain(node))
         if not self.on_ring:
             self._join()
-        self.run(self._look_after_keys())
+        self.run(self._rebalance_periodically())
         return self.effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A procedure has waited long enough."""
+        """Resumes a procedure whose wait has ended."""
         self.effects = []
-        self.go_on(name)
+        self.resume(name)
         return self.effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """From another host, from a client or from an administrator."""
+        """Handles a message from another host, a client or the administrator."""
         self.effects = []
         match message:
             case Question():
                 self.on_question(sender, message)
             case Answer():
-                self.go_on(str(message.number), message.content)
+                self.resume(str(message.number), message.content)
             case Notify() | Dropped():
-                self.told(message)
+                self.on_notice(message)
             case Request():
                 self.run(self._serve(message.command))
             case Order(leave=False) if not self.on_ring:
@@ -109,7 +113,7 @@ class DhtHost(Copies):
         return self.effects
 
     def answer(self, asked: Asked) -> Any:
-        """What a node that is here says; for one that is not, there is silence."""
+        """The response of one of this host's nodes, or None if the node is not here."""
         if isinstance(asked, Find):
             return self.route(asked)
         node = self.nodes.get(asked.node)
@@ -122,26 +126,26 @@ class DhtHost(Copies):
                 self.store(asked.call, asked.items)
                 return Held(node.successor)
             case Compare():
-                return Held(node.successor, tuple(key for key in asked.keys if key not in self.shelf.values))
+                return Held(node.successor, tuple(key for key in asked.keys if key not in self.table.values))
             case Fetch():
-                return Held(node.successor, self.shelf.values.get(asked.key))
+                return Held(node.successor, self.table.values.get(asked.key))
 
-    def told(self, message: Notify | Dropped) -> None:
-        """A node may have a new predecessor; or a host has dropped keys, though it may soon have to hold them again."""
+    def on_notice(self, message: Notify | Dropped) -> None:
+        """Handles a possible new predecessor, or the news that a host dropped keys that it may soon need again."""
         if isinstance(message, Dropped):
             self.placed.clear()
         elif message.node in self.nodes:
             self.run(self.nodes[message.node].rectify(message.candidate, message.known))
 
-    # The host's part of the ring
+    # Ring membership
 
     def _join(self) -> None:
         self.on_ring = True
         for _ in range(self.virtual):
             self.run(self._join_one())
 
-    def _join_one(self) -> Steps[None]:
-        """Takes the links of the node that it will follow (Zave 2017, "join"), at a position that nobody has."""
+    def _join_one(self) -> Procedure[None]:
+        """Joins at a free position, and copies the links of its predecessor (Zave 2017, "join")."""
         while True:
             position = self.random.randrange(1 << self.bits)
             step = yield from self.find(position)
@@ -150,21 +154,21 @@ class DhtHost(Copies):
         self.note("state", node=position, status="joining")
         node = self.make_node(Peer(position, self.name), step.node, step.successors, self.length)
         self.nodes[position] = node
-        yield from self._live(node)
+        yield from self._maintain(node)
 
-    def _live(self, node: ChordNode) -> Steps[None]:
-        """A node's life on the ring, until the host leaves."""
+    def _maintain(self, node: ChordNode) -> Procedure[None]:
+        """Maintains a node's links until the host leaves."""
         while self.nodes.get(node.position) is node:
             if node.known and not self.leaving:
-                before, behind = node.predecessor.position, node.successors[0].position
-                self.note("state", node=node.position, status="member", predecessor=before, successor=behind)
+                before, following = node.predecessor.position, node.successors[0].position
+                self.note("state", node=node.position, status="member", predecessor=before, successor=following)
             links = node.links
             yield from node.stabilize()
             yield from self.fix_finger(node)
             yield Wait(PERIOD if node.links == links else PAUSE)
 
-    def leave(self) -> Steps[None]:
-        """Gives copies of its keys to the others first (Stoica et al. 2003, IV-E: "voluntary node departures")."""
+    def leave(self) -> Procedure[None]:
+        """Hands its keys over, and then leaves (Stoica et al. 2003, IV-E: "voluntary node departures")."""
         self.leaving = True
         for position in self.nodes:
             self.note("state", node=position, status="leaving")
@@ -172,22 +176,22 @@ class DhtHost(Copies):
         self.depart()
 
     def depart(self) -> None:
-        """Its nodes are on the ring no longer; the others notice as if they had failed."""
+        """Removes its nodes from the ring. To the others, this looks like a failure."""
         for position in self.nodes:
             self.note("state", node=position, status="left")
         self.on_ring = self.leaving = False
         self.nodes.clear()
         self.placed.clear()
 
-    def _look_after_keys(self) -> Steps[None]:
+    def _rebalance_periodically(self) -> Procedure[None]:
         while True:
             yield Wait(2 * PERIOD)
             yield from self.rebalance()
 
     # Clients
 
-    def _serve(self, command: Command) -> Steps[None]:
-        """Puts a key on the hosts where it belongs, or asks them for it until one has it."""
+    def _serve(self, command: Command) -> Procedure[None]:
+        """Stores a key on its hosts, or asks them for it until one has it."""
         call = self.begin("lookup", position_of(command.key, self.bits))
         question, enough = self._put(command, call) if command.value else self._get(command)
         for _ in range(ATTEMPTS):
@@ -204,7 +208,7 @@ class DhtHost(Copies):
         return lambda node: Keep(node, call, items), None
 
     def _get(self, command: Command) -> tuple[Callable[[int], Asked], Callable[[Replies], bool]]:
-        """One host more than hold a key may still have it, where another has just joined."""
+        """Asks up to one host more than there are replicas, since a host that just joined may not have the key yet."""
 
         def enough(replies: Replies) -> bool:
             return len(replies) > self.copies or any(reply.content is not None for _, reply in replies.values())
@@ -222,6 +226,8 @@ class DhtHost(Copies):
 
 
 def successors_needed(copies: int, virtual: int) -> int:
-    """How many successors a node remembers: one of them lives as long as fewer hosts fail than a key has copies, and at
-    least if one leaves."""
+    """The length of a successor list.
+
+    One successor survives as long as fewer hosts fail than a key has replicas, and in any case if one host leaves.
+    """
     return max(copies, 2) * virtual

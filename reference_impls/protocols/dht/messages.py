@@ -1,4 +1,4 @@
-"""What hosts ask each other. Every question is answered at once, so silence means that the other one has failed."""
+"""The messages between hosts. Every question is answered immediately, so silence means that the host has failed."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ from reference_impls.workloads.store_messages import Named
 
 @dataclass(frozen=True, slots=True)
 class Find:
-    """Who follows a position, or who knows better? node: whom it is meant for; None: any node of the host.
+    """Asks for a position's successors, or for a closer node.
 
-    failed: nodes that do not answer.
+    node: the node that is asked, or None for any node of the host.
+    failed: nodes that did not respond.
     """
 
     EVENT: ClassVar[str] = "dht.find"
@@ -23,8 +24,8 @@ class Find:
     failed: tuple[Peer, ...] = ()
 
 
-class Step(NamedTuple):
-    """The node that precedes the position, with its successors; without any: a node that is closer to it."""
+class Route(NamedTuple):
+    """The node that precedes the position, with its successors. Without successors, it is just a closer node."""
 
     node: Peer
     successors: tuple[Peer, ...] = ()
@@ -32,14 +33,14 @@ class Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class AskLinks:
-    """Who are the node's neighbours?"""
+    """Asks for a node's neighbours."""
 
     EVENT: ClassVar[str] = "dht.links"
     node: int
 
 
 class Links(NamedTuple):
-    """A node's neighbours on the ring. successor: the next node; None while the node looks for it."""
+    """A node's neighbours on the ring. `successor` is None while the node is looking for one."""
 
     predecessor: Peer
     successors: tuple[Peer, ...]
@@ -48,7 +49,7 @@ class Links(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Keep:
-    """Hold these keys from now on. call: the put or the rebalancing that it is part of."""
+    """Asks a host to store these keys. `call` names the put or the rebalancing that this belongs to."""
 
     EVENT: ClassVar[str] = "dht.keep"
     node: int
@@ -58,7 +59,7 @@ class Keep:
 
 @dataclass(frozen=True, slots=True)
 class Compare:
-    """Which of these keys does the host lack?"""
+    """Asks which of these keys the host lacks."""
 
     EVENT: ClassVar[str] = "dht.compare"
     node: int
@@ -67,7 +68,7 @@ class Compare:
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """What is stored under this key?"""
+    """Asks for a key's value."""
 
     EVENT: ClassVar[str] = "dht.fetch"
     node: int
@@ -75,7 +76,7 @@ class Fetch:
 
 
 class Held(NamedTuple):
-    """What a host says of the keys that it was asked about, and who follows the node: as in `Links`."""
+    """A host's response about keys, with the node's successor as in `Links`."""
 
     successor: Peer | None
     content: Any = None
@@ -86,24 +87,24 @@ Asked = Find | AskLinks | Keep | Compare | Fetch
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """Something asked, with a number that the answer repeats."""
+    """A request, with a number that its answer repeats."""
 
     number: int
     asked: Asked
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.asked.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
 @dataclass(frozen=True, slots=True)
 class Answer(Named):
-    """The answer to the question of that number."""
+    """The answer to the question with this number."""
 
     EVENT = "dht.answer"
     number: int
@@ -112,7 +113,7 @@ class Answer(Named):
 
 @dataclass(frozen=True, slots=True)
 class Notify(Named):
-    """The sender's node takes itself for the predecessor of this one. known: whether it is part of the ring itself."""
+    """The sender's node believes that it is this node's predecessor. known: whether it is a ring member."""
 
     EVENT = "dht.notify"
     node: int
@@ -122,14 +123,14 @@ class Notify(Named):
 
 @dataclass(frozen=True, slots=True)
 class Dropped(Named):
-    """The sender has dropped keys that the receiver holds as well."""
+    """The sender has dropped keys that the receiver also holds."""
 
     EVENT = "dht.dropped"
 
 
 @dataclass(frozen=True, slots=True)
 class Order(Named):
-    """An administrator wants the host to be part of the ring, or to leave it."""
+    """The administrator tells the host to join the ring or to leave it."""
 
     EVENT = "dht.order"
     leave: bool

@@ -1,4 +1,4 @@
-"""The table with one rule broken each, for checks to find."""
+"""Mutants of the table, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from collections.abc import Hashable
 from reference_impls.protocols.dht.chord import ChordNode
 from reference_impls.protocols.dht.host import DhtHost
 from reference_impls.protocols.dht.lookup import PAUSE
-from reference_impls.protocols.dht.messages import Dropped, Find, Notify, Step
-from reference_impls.protocols.dht.procedures import Steps, Tell, Wait
+from reference_impls.protocols.dht.messages import Dropped, Find, Notify, Route
+from reference_impls.protocols.dht.procedures import Procedure, Tell, Wait
 from reference_impls.protocols.dht.ring import Peer, between, position_of
 from reference_impls.runtime.plan import Bug, by_name
 from tracekit.protocols import Mutant
@@ -17,8 +17,9 @@ from tracekit.protocols import Mutant
 class OriginalNode(ChordNode):
     """Joins and repairs as in the papers before Zave's.
 
-    A node that joins knows its successor only, until it stabilizes. It takes its successor's predecessor without asking
-    whether that is alive, and whoever notifies it likewise.
+    A joining node knows only its successor until it stabilizes. It adopts its successor's predecessor, and any node
+    that
+    notifies it, without checking that they are alive.
     """
 
     def __init__(
@@ -27,8 +28,8 @@ class OriginalNode(ChordNode):
         super().__init__(peer, predecessor, successors, length if known else 1, known)
         self.length = length
 
-    def stabilize(self) -> Steps[None]:
-        yield Wait(PAUSE)  # it begins some time after the join
+    def stabilize(self) -> Procedure[None]:
+        yield Wait(PAUSE)  # it starts some time after the join
         while (links := (yield self._ask(self.successors[0]))) is None:
             self.successors = self.successors[1:] or (self.peer,)
         successor = self.successors[0]
@@ -40,13 +41,13 @@ class OriginalNode(ChordNode):
 
 
 class OriginalChord(DhtHost):
-    """A ring of such nodes."""
+    """A ring of `OriginalNode`."""
 
     make_node = OriginalNode
 
 
 class ModuloHashing(DhtHost):
-    """Gives key h to host h mod n, of the n hosts that it knows."""
+    """Assigns key h to host h mod n, among the n hosts that it knows."""
 
     known: tuple[str, ...] = ()
 
@@ -55,53 +56,53 @@ class ModuloHashing(DhtHost):
         hosts = {peer.host: peer.position for peer in sorted(nodes, reverse=True)} or {self.name: 0}
         return hosts[sorted(hosts)[position_of(key, self.bits) % len(hosts)]]
 
-    def rebalance(self, leaving: bool = False) -> Steps[None]:
-        """When n changes, nearly all keys get another host."""
-        keys = dict(self.shelf.values)
-        self.shelf.remove(keys)
+    def rebalance(self, leaving: bool = False) -> Procedure[None]:
+        """When n changes, nearly all keys move to another host."""
+        keys = dict(self.table.values)
+        self.table.remove(keys)
         for key, value in keys.items():
-            self.shelf.add(self.place(key), key, value)
+            self.table.add(self.place(key), key, value)
         self.placed.clear()
         yield from super().rebalance(leaving)
 
 
 class StaleReplicas(DhtHost):
-    """Never looks again whether the hosts of an arc are still the same."""
+    """Never rechecks whether an arc still has the same hosts."""
 
-    def is_placed(self, step: Step) -> bool:
+    def is_placed(self, step: Route) -> bool:
         return step.successors[0].position in self.placed
 
-    def told(self, message: Notify | Dropped) -> None:
+    def on_notice(self, message: Notify | Dropped) -> None:
         if isinstance(message, Notify):
-            super().told(message)
+            super().on_notice(message)
 
 
 class NoHandover(DhtHost):
-    """Leaves with the keys that it holds."""
+    """Leaves without handing over its keys."""
 
-    def leave(self) -> Steps[None]:
+    def leave(self) -> Procedure[None]:
         self.depart()
-        self.drop(list(self.shelf.values))
+        self.drop(list(self.table.values))
         yield from ()
 
 
 class SameHost(DhtHost):
-    """Counts copies by nodes, though several may be on one host."""
+    """Counts replicas by node, although several nodes may be on one host."""
 
     def replica(self, node: Peer) -> Hashable:
         return node.position
 
 
 class FingerAnswers(DhtHost):
-    """Takes the first node behind a position that it knows for the successor."""
+    """Treats the first node that it knows after a position as the successor."""
 
-    def route(self, question: Find) -> Step | None:
-        found = super().route(question)
-        if found is None or found.successors:
-            return found
+    def route(self, question: Find) -> Route | None:
+        step = super().route(question)
+        if step is None or step.successors:
+            return step
         known = {peer for node in self.nodes.values() for peer in (*node.successors, *node.fingers.values())}
-        behind = sorted(known, key=lambda peer: (peer.position - question.position) % (1 << self.bits))
-        return Step(found.node, tuple(behind)) if behind else found
+        following = sorted(known, key=lambda peer: (peer.position - question.position) % (1 << self.bits))
+        return Route(step.node, tuple(following)) if following else step
 
 
 BUGS = by_name(
@@ -160,4 +161,4 @@ BUGS = by_name(
         ("duplication",),
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

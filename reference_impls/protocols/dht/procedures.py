@@ -1,8 +1,8 @@
-"""Procedures that ask other hosts and wait for their answers, so that they read as they do in the papers.
+"""Procedures that ask other hosts and wait for the responses, so that the code reads like the papers' pseudocode.
 
-A procedure is a generator. It yields what it wants, and goes on when that has come::
+A procedure is a generator. It yields a request, and is resumed with the result::
 
-    links = yield Ask(successor, AskLinks(successor.position))  # None: no answer, so it has failed
+    links = yield Ask(successor, AskLinks(successor.position))  # None means that the host has failed
 """
 
 from __future__ import annotations
@@ -17,91 +17,91 @@ T = TypeVar("T")
 
 
 class Ask(NamedTuple):
-    """Ask a host; comes back with the answer, or with None where there is none in time."""
+    """Ask a host. The result is its answer, or None after a timeout."""
 
     host: str
     asked: Asked
 
 
 class Tell(NamedTuple):
-    """Tell a host something that has no answer."""
+    """Send a host a message that has no answer."""
 
     host: str
     message: Notify | Dropped
 
 
 class Wait(NamedTuple):
-    """Do nothing for some time."""
+    """Sleep for some time."""
 
     time_ns: int
 
 
-Steps = Generator[Ask | Tell | Wait, Any, T]
+Procedure = Generator[Ask | Tell | Wait, Any, T]
 
 
 class Procedures:
-    """Runs procedures on one host, any number at a time.
+    """Runs any number of concurrent procedures on one host.
 
     Parameters
     ----------
-    timeout: after so long without an answer, a host has failed; ns.
+    timeout: a host is considered failed after this many ns without an answer.
 
     Attributes
     ----------
-    number: of the last question.
+    number: the number of the last question.
     """
 
     def __init__(self, name: str, timeout: int) -> None:
         self.name = name
         self.timeout = timeout
         self.effects: list[Effect] = []
-        self._waiting: dict[str, Steps[None]] = {}
+        self._waiting: dict[str, Procedure[None]] = {}
         self.number = 0
 
     def answer(self, asked: Asked) -> Any:
-        """What this host says; None: nothing."""
+        """This host's answer to a question, or None to stay silent."""
         raise NotImplementedError
 
-    def told(self, message: Notify | Dropped) -> None:
-        """Something happened on another host, or at another node of this one."""
+    def on_notice(self, message: Notify | Dropped) -> None:
+        """Handles a one-way message from another host, or from another node of this one."""
         raise NotImplementedError
 
-    def run(self, steps: Steps[None], answer: Any = None) -> None:
-        """Goes on with a procedure until it has to wait."""
+    def run(self, procedure: Procedure[None], answer: Any = None) -> None:
+        """Runs a procedure until it has to wait."""
         while True:
             try:
-                wish = steps.send(answer)
+                request = procedure.send(answer)
             except StopIteration:
                 return
-            if isinstance(wish, Tell):
+            if isinstance(request, Tell):
                 answer = None
-                if wish.host == self.name:
-                    self.told(wish.message)
+                if request.host == self.name:
+                    self.on_notice(request.message)
                 else:
-                    self.effects.append(Send(wish.host, wish.message))
-            elif isinstance(wish, Ask) and wish.host == self.name:
-                answer = self.answer(wish.asked)
+                    self.effects.append(Send(request.host, request.message))
+            elif isinstance(request, Ask) and request.host == self.name:
+                answer = self.answer(request.asked)
             else:
-                self._await(steps, wish)
+                self._await(procedure, request)
                 return
 
-    def _await(self, steps: Steps[None], wish: Ask | Wait) -> None:
+    def _await(self, procedure: Procedure[None], request: Ask | Wait) -> None:
         self.number += 1
-        self._waiting[str(self.number)] = steps
-        if isinstance(wish, Ask):
-            self.effects.append(Send(wish.host, Question(self.number, wish.asked)))
-        time = self.timeout if isinstance(wish, Ask) else wish.time_ns
+        self._waiting[str(self.number)] = procedure
+        if isinstance(request, Ask):
+            self.effects.append(Send(request.host, Question(self.number, request.asked)))
+        time = self.timeout if isinstance(request, Ask) else request.time_ns
         self.effects.append(SetTimer(str(self.number), time))
 
     def on_question(self, sender: str, question: Question) -> None:
-        """Answers, unless it has nothing to say."""
+        """Sends the answer, if there is one."""
         answer = self.answer(question.asked)
         if answer is not None:
             self.effects.append(Reply(sender, Answer(question.number, answer)))
 
-    def go_on(self, name: str, answer: Any = None) -> None:
-        """The answer to a question has come, or its time is over; what comes later finds nobody waiting."""
-        steps = self._waiting.pop(name, None)
-        if steps is not None:
+    def resume(self, name: str, answer: Any = None) -> None:
+        """Resumes a procedure with an answer or after its timeout. Anything that arrives later is ignored."""
+        procedure = self._waiting.pop(name, None)
+        if procedure is not None:
             self.effects.append(CancelTimer(name))
-            self.run(steps, answer)
+            self.run(procedure, answer)

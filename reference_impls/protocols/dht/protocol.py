@@ -1,4 +1,4 @@
-"""The distributed hash table as tracekit offers it: its promises, its faults, its mutants, its clients."""
+"""The design of the distributed hash table: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from reference_impls.runtime.plan import Design
 from tracekit.protocols import Setting, Simulation
 
 TIMEOUTS = {"sim": 25 * MILLISECOND, "tcp": 250 * MILLISECOND}
-"""After so long without an answer a host has failed: on the simulated network, two messages take 20 ms at most."""
+"""A host is considered failed after this long without an answer. A simulated round trip takes at most 20 ms."""
 
 SETTINGS = {
     "replicas": Setting("How many hosts hold each key.", ("3", "2", "1")),
@@ -23,7 +23,7 @@ SETTINGS = {
 }
 
 
-def _arguments(simulation: Simulation, place: int) -> Mapping[str, Any]:
+def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
     copies, virtual, bits = (int(simulation.settings[name]) for name in SETTINGS)
     hosts = founders([f"n{i + 1}" for i in range(simulation.nodes)], copies)
     return {
@@ -45,7 +45,7 @@ DESIGN = Design(
     node=DhtHost,
     workload=clients_and_churn,
     bugs=BUGS,
-    # Silence has to mean a failure (Zave 2017): nothing is lost, and nothing comes later than the bound.
+    # Silence must mean failure (Zave 2017), so no message may be lost or exceed the delay bound.
     tolerates=("duplication", "reordering", "crash", "clock-drift", "clock-step"),
     not_tolerated=lambda settings: ("crash",) if settings["replicas"] == "1" else (),
     networks=("sync",),

@@ -1,4 +1,4 @@
-"""The circle of positions (Karger et al. 1997; Stoica et al. 2003, IV-B), and the keys of a host in its order."""
+"""The identifier circle (Karger et al. 1997; Stoica et al. 2003, IV-B), and a host's keys in circle order."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class Peer(NamedTuple):
 
 
 def between(start: int, position: int, end: int) -> bool:
-    """Whether a position is met on the way from `start` to `end`, which do not count; from one back to itself: all."""
+    """Whether a position is strictly between `start` and `end`, clockwise. Equal ends span the whole circle."""
     if start < end:
         return start < position < end
     return position > start or position < end
@@ -34,12 +34,12 @@ def position_of(key: str, bits: int) -> int:
 
 
 def first_ring(seed: int, hosts: Sequence[str], virtual: int, bits: int) -> list[Peer]:
-    """The nodes that begin the ring, in its order: `virtual` for each host, at random positions."""
+    """The nodes of the initial ring, in order. Each host has `virtual` of them, at random positions."""
     positions = Random(f"{seed}/ring").sample(range(1 << bits), virtual * len(hosts))
     return sorted(Peer(position, hosts[i // virtual]) for i, position in enumerate(positions))
 
 
-class Shelf:
+class KeyTable:
     """Keys with their values, in the order of their positions."""
 
     def __init__(self) -> None:
@@ -47,23 +47,23 @@ class Shelf:
         self._order: list[tuple[int, str]] = []
 
     def add(self, position: int, key: str, value: str) -> None:
-        """A new key."""
+        """Adds a new key."""
         self.values[key] = value
         insort(self._order, (position, key))
 
     def first(self, position: int) -> int | None:
-        """Where the first key at or after a position lies, up to the end of the circle."""
-        place = bisect_left(self._order, (position, ""))
-        return self._order[place][0] if place < len(self._order) else None
+        """The first position at or after this one that has a key, without wrapping around."""
+        index = bisect_left(self._order, (position, ""))
+        return self._order[index][0] if index < len(self._order) else None
 
     def within(self, start: int, end: int) -> list[str]:
         """The keys that belong to the node at `end`, whose predecessor is at `start`."""
         low, high = (bisect_left(self._order, (position + 1, "")) for position in (start, end))
-        found = self._order[low:high] if start < end else self._order[low:] + self._order[:high]
-        return [key for _, key in found]
+        entries = self._order[low:high] if start < end else self._order[low:] + self._order[:high]
+        return [key for _, key in entries]
 
     def remove(self, keys: Collection[str]) -> None:
-        """Takes keys out."""
+        """Removes keys."""
         gone = set(keys)
         self.values = {key: value for key, value in self.values.items() if key not in gone}
         self._order = [entry for entry in self._order if entry[1] not in gone]

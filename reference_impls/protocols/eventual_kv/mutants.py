@@ -1,4 +1,4 @@
-"""The eventually consistent store with one rule broken each, for checks to find."""
+"""Mutants of the eventually consistent store, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tracekit.protocols import Mutant
 
 
 class ForgetfulSet(ObservedRemoveSet):
-    """Takes removed elements out and keeps no tombstone; an add that comes after its removal stays."""
+    """Keeps no tombstones, so an add that arrives after its removal stays in the set."""
 
     def remove(self, tags: Iterable[str]) -> None:
         super().remove(tags)
@@ -20,13 +20,13 @@ class ForgetfulSet(ObservedRemoveSet):
 
 
 class LostTombstone(EventualReplica):
-    """Sets forget what was removed."""
+    """Uses sets that forget what was removed."""
 
     make_set = ForgetfulSet
 
 
 class NonCommutativeMerge(EventualReplica):
-    """Of two writes of a register the one that arrives last stays, which is not the same one everywhere."""
+    """Lets the write that arrives last win, which differs between replicas."""
 
     def is_later(self, stamp: Stamp, than: Stamp) -> bool:
         return True

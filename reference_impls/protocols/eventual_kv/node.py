@@ -1,4 +1,4 @@
-"""A replica that lets every update take effect when it arrives."""
+"""A replica that applies every update as soon as it arrives."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from reference_impls.workloads.kv_store import Command
 
 
 class EventualReplica(Replica):
-    """Registers, sets and counters by key; what a key holds shows in the updates made of it."""
+    """Holds registers, sets and counters. A key's type follows from the updates made to it."""
 
     make_set: type[ObservedRemoveSet] = ObservedRemoveSet
 
@@ -21,7 +21,7 @@ class EventualReplica(Replica):
         self.counters: dict[str, PnCounter] = {}
 
     def apply(self, update: Update) -> None:
-        """Each kind of update commutes with every other one (Shapiro et al. 2011, section 2.4)."""
+        """Applies an update. All updates commute (Shapiro et al. 2011, section 2.4)."""
         f, key, value = update.command.f, update.command.key, update.command.value
         if f == "write":
             super().apply(update)
@@ -36,12 +36,12 @@ class EventualReplica(Replica):
             (counter.plus if f == "increment" else counter.minus)[update.origin] += int(value)
 
     def observe(self, command: Command) -> tuple[str, ...]:
-        """A removal takes away what its client could see (atSource, section 3.3.5)."""
+        """A removal affects only the adds that its client could see (atSource, section 3.3.5)."""
         assert command.value is not None, "only reads come without a value"
         return self._set(command.key).observed(command.value) if command.f == "remove" else ()
 
     def read(self, key: str) -> str | None:
-        """What the key holds."""
+        """The key's current value."""
         held = self.sets.get(key) or self.counters.get(key)
         return held.value if held else super().read(key)
 

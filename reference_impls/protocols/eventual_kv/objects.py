@@ -8,10 +8,11 @@ from collections.abc import Iterable
 
 
 class ObservedRemoveSet:
-    """OR-Set (section 3.3.5): each add has a tag of its own, and a removal takes away the adds that it has observed.
+    """An OR-Set (section 3.3.5). Each add has a unique tag, and a removal removes the adds that it has observed.
 
-    There, a removal reaches a replica after the adds that it observed. Here it may come before them, so the tags that
-    were removed are remembered as tombstones, as in the U-Set and 2P-Set (section 3.3.2).
+    In the report, a removal reaches a replica after the adds that it observed. Here it may overtake them, so removed
+    tags
+    are kept as tombstones, as in the U-Set and 2P-Set (section 3.3.2).
     """
 
     def __init__(self) -> None:
@@ -19,16 +20,16 @@ class ObservedRemoveSet:
         self.tombstones: set[str] = set()
 
     def add(self, tag: str, element: str) -> None:
-        """An add with its unique tag."""
+        """Adds an element under a unique tag."""
         if tag not in self.tombstones:
             self.added[tag] = element
 
     def observed(self, element: str) -> tuple[str, ...]:
-        """The tags that a removal at this replica takes away."""
+        """The tags that a removal at this replica would remove."""
         return tuple(sorted(tag for tag, other in self.added.items() if other == element))
 
     def remove(self, tags: Iterable[str]) -> None:
-        """A removal, here or elsewhere, that has observed these tags."""
+        """Applies a local or remote removal that observed these tags."""
         for tag in tags:
             self.added.pop(tag, None)
             self.tombstones.add(tag)
@@ -41,7 +42,7 @@ class ObservedRemoveSet:
 
 
 class PnCounter:
-    """PN-Counter (section 3.1.3): per replica what was added and what was taken away; both only grow."""
+    """A PN-Counter (section 3.1.3). It keeps each replica's sums of increments and of decrements, which only grow."""
 
     def __init__(self) -> None:
         self.plus: Counter[str] = Counter()
@@ -49,5 +50,5 @@ class PnCounter:
 
     @property
     def value(self) -> str:
-        """All that was added less all that was taken away, as JSON."""
+        """The increments minus the decrements, as JSON."""
         return str(self.plus.total() - self.minus.total())

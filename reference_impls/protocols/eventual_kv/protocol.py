@@ -1,4 +1,4 @@
-"""The eventually consistent store as tracekit offers it."""
+"""The design of the eventually consistent store: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

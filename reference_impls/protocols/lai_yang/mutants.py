@@ -1,4 +1,4 @@
-"""Lai and Yang's algorithm with one rule broken each, for the check to find."""
+"""Mutants of Lai and Yang's algorithm, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from tracekit.protocols import Mutant
 class WhiteAfterRecording(LaiYangNode):
     """Colours its messages one snapshot late."""
 
-    def _paint(self) -> int:
+    def _message_color(self) -> int:
         return max(0, self.color - 1)
 
 
 class RedMessageTaken(LaiYangNode):
-    """Takes red messages while it is white, and records its state only when it is told to."""
+    """Accepts red messages while it is white, and records its state only when a count arrives."""
 
-    def _must_redden(self, color: int) -> bool:
+    def _must_turn_red(self, color: int) -> bool:
         return False
 
 
 class LostChannelState(LaiYangNode):
     """Records every channel as empty."""
 
-    def _state(self, came: list[Transfer]) -> list[Transfer]:
+    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
         return []
 
 
 class RecordedTwice(LaiYangNode):
-    """Records its state once more whenever another process tells its count."""
+    """Records its state again whenever another process sends its count."""
 
     def on_control(self, sender: str, message: Count) -> list[Effect]:
         again: list[Effect] = [self.recorded(message.snapshot)] if message.snapshot <= self.color else []
@@ -51,4 +51,4 @@ BUGS = by_name(
     ),
     Bug(Mutant("recorded-twice", "a process records its state once in a snapshot", CHECK), RecordedTwice),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -12,7 +12,7 @@ from reference_impls.workloads.bank import BankNode, Transfer
 
 
 class Count(NamedTuple):
-    """How many messages, white for the snapshot, its sender has sent to the receiver since the beginning."""
+    """The total number of messages that the sender has sent to the receiver while white for this snapshot."""
 
     snapshot: int
     white: int
@@ -26,13 +26,13 @@ class Count(NamedTuple):
 
 
 class Recording:
-    """A snapshot of which some channels are not complete yet.
+    """A snapshot with channels that are not complete yet.
 
     Attributes
     ----------
-    taken: white messages received from each process so far.
-    waiting: white messages received since the process turned red, for each channel that is still open.
-    expected: what the sender of each channel told.
+    taken: how many white messages it has received from each process.
+    waiting: for each open channel, the white messages received since the process turned red.
+    expected: the count that each channel's sender announced.
     """
 
     def __init__(self, taken: Mapping[str, int], others: Sequence[str]) -> None:
@@ -42,12 +42,12 @@ class Recording:
 
 
 class LaiYangNode(BankNode):
-    """White for snapshot k until it has recorded it, then red.
+    """A process that is white for snapshot k until it has recorded it, and red afterwards.
 
     Attributes
     ----------
     color: the latest snapshot that it has recorded.
-    sent, taken: how many transfers it has sent to, and received from, each process.
+    sent, taken: how many transfers it has sent to and received from each process.
     """
 
     def __init__(self, name: str, names: Sequence[str], random: Random, quota: int) -> None:
@@ -58,18 +58,18 @@ class LaiYangNode(BankNode):
         self.recordings: dict[int, Recording] = {}
 
     def initiate(self) -> list[Effect]:
-        """Turns red at its own convenience."""
-        return self._redden(self.color + 1)
+        """Turns red spontaneously."""
+        return self._turn_red(self.color + 1)
 
     def send_transfer(self, to: str, transfer: Transfer) -> list[Effect]:
         """A message gets the colour of its sender."""
         self.sent[to] += 1
-        return super().send_transfer(to, transfer._replace(color=self._paint()))
+        return super().send_transfer(to, transfer._replace(color=self._message_color()))
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """Before it takes a red message, a white process turns red; a red process keeps white messages."""
+        """A white process turns red before it accepts a red message. A red process records white messages."""
         assert transfer.color is not None, "every transfer has a color here"
-        effects = self._redden(transfer.color, before_receive=True) if self._must_redden(transfer.color) else []
+        effects = self._turn_red(transfer.color, before_receive=True) if self._must_turn_red(transfer.color) else []
         self.taken[sender] += 1
         effects += super().take_transfer(sender, transfer)
         for snapshot, recording in list(self.recordings.items()):
@@ -77,23 +77,23 @@ class LaiYangNode(BankNode):
                 recording.taken[sender] += 1
                 if sender in recording.waiting:
                     recording.waiting[sender].append(transfer)
-                    effects += self._completed(snapshot, sender)
+                    effects += self._close_channel(snapshot, sender)
         return effects
 
     def on_control(self, sender: str, message: Count) -> list[Effect]:
-        """The sender is red: so is the message."""
-        effects = self._redden(message.snapshot) if message.snapshot > self.color else []
+        """Handles a count, which is red because its sender is."""
+        effects = self._turn_red(message.snapshot) if message.snapshot > self.color else []
         self.recordings[message.snapshot].expected[sender] = message.white
-        return [*effects, *self._completed(message.snapshot, sender)]
+        return [*effects, *self._close_channel(message.snapshot, sender)]
 
-    def _must_redden(self, color: int) -> bool:
+    def _must_turn_red(self, color: int) -> bool:
         return color > self.color
 
-    def _paint(self) -> int:
+    def _message_color(self) -> int:
         return self.color
 
-    def _redden(self, color: int, before_receive: bool = False) -> list[Effect]:
-        """Records every snapshot up to `color`: its state, and from now on what comes in white."""
+    def _turn_red(self, color: int, before_receive: bool = False) -> list[Effect]:
+        """Records its state for every snapshot up to `color`, and starts recording white messages."""
         effects: list[Effect] = []
         for snapshot in range(self.color + 1, color + 1):
             self.recordings[snapshot] = Recording(self.taken, self.others)
@@ -105,12 +105,12 @@ class LaiYangNode(BankNode):
     def _note(self, snapshot: int, before_receive: bool) -> Note:
         return self.recorded(snapshot, before_receive=before_receive or None)
 
-    def _completed(self, snapshot: int, sender: str) -> list[Effect]:
-        """The channel's state, once as many white messages have come as were sent."""
+    def _close_channel(self, snapshot: int, sender: str) -> list[Effect]:
+        """Records the channel's state once all the white messages that were sent have arrived."""
         recording = self.recordings[snapshot]
         if recording.taken[sender] != recording.expected.get(sender):
             return []
         return [self.channel_state(snapshot, sender, self._state(recording.waiting.pop(sender)))]
 
-    def _state(self, came: list[Transfer]) -> list[Transfer]:
-        return came
+    def _state(self, arrived: list[Transfer]) -> list[Transfer]:
+        return arrived

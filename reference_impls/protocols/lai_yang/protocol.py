@@ -1,4 +1,4 @@
-"""Lai and Yang's snapshots as tracekit offers them: promises, faults, mutants, workload."""
+"""The design of Lai and Yang's snapshots: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

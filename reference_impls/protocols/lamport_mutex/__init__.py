@@ -1,10 +1,9 @@
-"""Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7), 1978: mutual exclusion.
+"""Mutual exclusion from Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7), 1978.
 
-To be read beside the paper's section "Ordering the Events Totally": comments name its five rules and the two of the
-logical clocks. Channels are reliable and FIFO and processes do not fail, as the paper supposes; it says itself that the
-failure of one process halts all others.
+Comments name the five rules of the section "Ordering the Events Totally", and the two rules for logical clocks. As the
+paper assumes, channels are reliable and FIFO, and processes do not fail. It notes that one failure halts all processes.
 
-Where the paper leaves a choice: a request is acknowledged always, though that is not needed where a message with a
-later timestamp has been sent to its process already (footnote to rule 2). Equal timestamps are ordered by the places of
-the processes in the list of their names. In the paper one process has the resource to begin with; here nobody has.
+Every request is acknowledged, although that is unnecessary if a message with a later timestamp was already sent to the
+requester (footnote to rule 2). Equal timestamps are ordered by the processes' indexes. In the paper one process starts
+with the resource, but here none does.
 """

@@ -1,4 +1,4 @@
-"""Lamport's mutual exclusion with one rule broken each, for the checks to find."""
+"""Mutants of Lamport's mutual exclusion, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -8,29 +8,29 @@ from tracekit.protocols import Mutant
 
 
 class WithoutAcknowledgements(LamportNode):
-    """Waits to be first in its own queue, and not to hear from everybody."""
+    """Waits to be first in its own queue, but not to hear from everybody."""
 
     def _all_are_later(self, own: Stamp) -> bool:
         return True
 
 
 class OneMissing(LamportNode):
-    """Is content when all others but one have answered."""
+    """Proceeds when all but one of the others have responded."""
 
     def _all_are_later(self, own: Stamp) -> bool:
-        later = [Stamp(self.latest[other], self.place[other]) > own for other in self.others]
+        later = [Stamp(self.latest[other], self.rank[other]) > own for other in self.others]
         return sum(later) >= len(later) - 1
 
 
 class LastFirst(LamportNode):
-    """Lets the latest request go first, instead of the earliest."""
+    """Serves the latest request first instead of the earliest."""
 
     def _is_first(self, own: Stamp) -> bool:
         return own == max(self.queue.values())
 
 
 class TimeOnly(LamportNode):
-    """Forgets that two requests may have the same timestamp: both are first."""
+    """Ignores that two requests may have the same timestamp, so both count as first."""
 
     def _is_first(self, own: Stamp) -> bool:
         return own.time == min(stamp.time for stamp in self.queue.values())
@@ -60,4 +60,4 @@ BUGS = by_name(
         fifo=False,
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

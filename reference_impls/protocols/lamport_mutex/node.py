@@ -1,4 +1,4 @@
-"""A process that enters the critical section again and again, by Lamport's five rules."""
+"""A process that repeatedly enters the critical section, following Lamport's five rules."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ from reference_impls.runtime.effects import Effect, Note, Send, SetTimer
 from reference_impls.runtime.process import Stable
 
 LOCK = "resource"
-"""The one resource."""
+"""The name of the only resource."""
 THINK = (200_000, 6_000_000)
-"""Between two requests, ns."""
+"""The range of the pause between two requests, in ns."""
 USE = (200_000, 3_000_000)
-"""How long the resource is used, ns."""
+"""The range of the time for which the resource is used, in ns."""
 
 
 class Stamp(NamedTuple):
-    """What orders requests totally: a timestamp, then the place of the process (the relation => of the paper)."""
+    """Orders requests totally, by timestamp and then by process index (the paper's relation =>)."""
 
     time: int
-    place: int
+    rank: int
 
 
 @dataclass(frozen=True)
@@ -34,11 +34,11 @@ class Stamped:
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"lock.name": LOCK, "lock.message_timestamp": self.time}
 
 
@@ -61,24 +61,24 @@ class Release(Stamped):
 
 
 class LamportNode:
-    """One process; the resource is used by nobody but these.
+    """One process. Only these processes use the resource.
 
     Parameters
     ----------
-    names: all processes; a process's place among them decides between equal timestamps.
-    quota: how often it requests the resource.
+    names: all processes. Their order breaks ties between equal timestamps.
+    quota: how many times it requests the resource.
 
     Attributes
     ----------
     clock: its logical clock, Ci.
-    queue: its request queue: each process's request, where it has one.
-    latest: timestamp of the latest message from each other process.
+    queue: its request queue, with each process's pending request.
+    latest: the timestamp of the latest message from each other process.
     using: whether it has been granted the resource.
     """
 
     def __init__(self, name: str, names: Sequence[str], random: Random, quota: int) -> None:
         self.name = name
-        self.place = {other: place for place, other in enumerate(names)}
+        self.rank = {other: rank for rank, other in enumerate(names)}
         self.others = [other for other in names if other != name]
         self.random = random
         self.left = quota
@@ -90,11 +90,11 @@ class LamportNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Nobody has the resource at first but him who asks first; every queue is empty."""
+        """Initially nobody has the resource, and every queue is empty."""
         return [Note({}, "lock.init"), *self._think()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """It is time to ask for the resource, or it has been used long enough."""
+        """Requests the resource, or releases it."""
         return self._request() if name == "request" else self._release()
 
     def on_message(self, now_ns: int, sender: str, message: Stamped) -> Sequence[Effect]:
@@ -104,7 +104,7 @@ class LamportNode:
         effects: list[Effect] = []
         if isinstance(message, Request):
             # Rule 2: it is placed on the queue and acknowledged.
-            self.queue[sender] = Stamp(message.time, self.place[sender])
+            self.queue[sender] = Stamp(message.time, self.rank[sender])
             effects.append(Send(sender, Acknowledge(self._tick())))
         elif isinstance(message, Release):
             # Rule 4: any request of the sender is removed.
@@ -117,12 +117,12 @@ class LamportNode:
         """Rule 1: the request goes to every other process and on its own queue."""
         self.left -= 1
         time = self._tick()
-        self.queue[self.name] = Stamp(time, self.place[self.name])
+        self.queue[self.name] = Stamp(time, self.rank[self.name])
         asked = Note({"lock.name": LOCK, "lock.timestamp": time}, "lock.request")
         return [asked, *(Send(other, Request(time)) for other in self.others), *self._enter_if_granted()]
 
     def _enter_if_granted(self) -> list[Effect]:
-        """Rule 5; whether it holds is decided by the process alone."""
+        """Rule 5, which the process evaluates locally."""
         own = self.queue.get(self.name)
         if own is None or self.using or not (self._is_first(own) and self._all_are_later(own)):
             return []
@@ -136,10 +136,10 @@ class LamportNode:
 
     def _all_are_later(self, own: Stamp) -> bool:
         """Rule 5 (ii): it has received a message with a later timestamp from every other process."""
-        return all(Stamp(self.latest[other], self.place[other]) > own for other in self.others)
+        return all(Stamp(self.latest[other], self.rank[other]) > own for other in self.others)
 
     def _release(self) -> list[Effect]:
-        """Rule 3: its request is removed, and every other process is told."""
+        """Rule 3: removes its request and notifies every other process."""
         self.using = False
         own = self.queue.pop(self.name)
         time = self._tick()

@@ -1,4 +1,4 @@
-"""Lamport's mutual exclusion as tracekit offers it: promises, faults, mutants, workload."""
+"""The design of Lamport's mutual exclusion: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

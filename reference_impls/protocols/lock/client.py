@@ -1,4 +1,4 @@
-"""A client that takes locks, writes to the storage while it holds them, and knows when its lease is over."""
+"""A client that acquires locks, writes to the storage while it holds them, and tracks when its lease ends."""
 
 from __future__ import annotations
 
@@ -22,33 +22,33 @@ from reference_impls.runtime.effects import CancelTimer, Done, Effect, Message, 
 from reference_impls.runtime.process import Stable
 
 RETRY = 40 * MILLISECOND
-"""Without an answer for so long, a request is sent again, to the next server."""
+"""A request is resent to the next server after this long without a response."""
 BACK_OFF = 20 * MILLISECOND
-"""Pause after being sent away by a server that knows no leader."""
+"""The pause after a redirect from a server that knows no leader."""
 GIVE_UP = 1_500 * MILLISECOND
-"""Without the lock for so long, the client does not want it any more."""
+"""The client abandons a request after this long without the lock."""
 TRIES = 4
-"""How often a lock is given back, before it is left to its lease."""
+"""How many times a release is sent before the lock is left to expire."""
 THINK = (1 * MILLISECOND, 20 * MILLISECOND)
 WORK = (2 * MILLISECOND, 40 * MILLISECOND)
-"""What a client does before each write."""
+"""The range of the time that a client works before each write."""
 WAITS = (None, None, 0, 80 * MILLISECOND)
-"""How long a client waits for a lock: for ever, not at all (try-acquire), or with a timeout."""
+"""How long a client waits for a lock: forever, not at all (try-acquire), or with a timeout."""
 TIMERS = ("work", "retry", "give-up", "lapse")
 
 
 @dataclass
 class Section:
-    """One use of a lock, from the request to the end.
+    """One critical section, from the request to the release.
 
     Attributes
     ----------
-    number: of the request under way; an answer to an earlier one has come too late.
-    asked_ns: what the client's clock showed when it asked for the lock, or for the extension under way.
-    token, until_ns: once granted: its token, and what the client's clock shows when its part of the lease ends.
-    writes: how many are still to be made.
-    extension: number of the extension under way, 0: there is none.
-    leaving: how often the lock was given back; 0: it is used, or not had yet.
+    number: the number of the pending request. Responses to earlier ones are ignored.
+    asked_ns: the client's clock when it asked for the lock, or for the pending extension.
+    token, until_ns: once the lock is granted, its token and the client's clock when its part of the lease ends.
+    writes: how many writes remain.
+    extension: the number of the pending extension, or 0.
+    leaving: how many times the release has been sent. It is 0 before and while the lock is used.
     """
 
     number: int
@@ -67,9 +67,9 @@ class LockClient:
 
     Parameters
     ----------
-    servers, storage, locks: names.
-    quota: how many sections it runs through.
-    lease: how long a lease lasts by the service's clock, ns.
+    servers, storage, locks: the names of the servers, of the storage and of the locks.
+    quota: how many critical sections it runs.
+    lease: the length of a lease on the service's clock, in ns.
     """
 
     def __init__(
@@ -99,7 +99,7 @@ class LockClient:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """After a crash it knows which numbers it has used and how much is left to do, and nothing of its locks."""
+        """After a crash it remembers its last request number and its remaining work, but not its locks."""
         self._effects = []
         if stable.cells:
             self.number, self.left = stable.cells["number"], stable.cells["left"]
@@ -108,7 +108,7 @@ class LockClient:
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time to begin, to work, to ask again, to give up; or the lease is over."""
+        """Starts a section, works, retries, gives up, or handles the end of the lease."""
         self._effects, self.now = [], now_ns
         section = self.section
         if name == "next":
@@ -118,7 +118,7 @@ class LockClient:
         elif name == "work":
             self._work(section)
         elif name == "retry":
-            self._ask_again(section)
+            self._retry(section)
         elif name == "lapse":
             self._on_lease_over(section)
         else:
@@ -127,13 +127,13 @@ class LockClient:
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """An answer of a server or of the storage."""
+        """Handles a response from a server or from the storage."""
         self._effects, self.now = [], now_ns
         section = self.section
         if isinstance(message, Answer) and message.status == "granted":
             self._on_granted(message)
         elif section is None or message.number not in (section.number, section.extension or section.number):
-            pass  # too late to matter
+            pass  # a stale response
         elif isinstance(message, Written):
             self._on_written(section, message)
         elif message.status == "redirect":
@@ -141,7 +141,7 @@ class LockClient:
         elif message.status == "extended":
             self._on_extended(section, message)
         elif message.number == section.extension:
-            self._leave(section)  # refused: the service knows of no lease any more
+            self._leave(section)  # refused, because the service no longer knows the lease
         else:
             self._end()  # refused, or released
         return self._effects
@@ -149,15 +149,15 @@ class LockClient:
     # The lease
 
     def _on_granted(self, message: Answer) -> None:
-        """The lease counts from when the client asked first, by its own clock (Gray & Cheriton)."""
+        """The lease counts from the client's first request, on its own clock (Gray & Cheriton)."""
         section = self.section
         if section is not None and section.token is None and message.number == section.number:
             section.token = message.token
             section.until_ns = self._lease_end(section)
             if section.until_ns <= self.now:
-                self._leave(section, had=False)  # over before it was heard of
+                self._leave(section, had=False)  # it expired before the grant arrived
                 return
-            self._holds(section, "lock.acquire")
+            self._record_holding(section, "lock.acquire")
             self._effects.append(CancelTimer("give-up"))
             self._proceed()
         elif message.number in self.given_up:
@@ -166,26 +166,26 @@ class LockClient:
             self._send(self.server, Release(self._next_number(), message.lock, message.token))
 
     def _on_extended(self, section: Section, message: Answer) -> None:
-        """The same counts for an extension, which may be over as well when it is heard of."""
+        """An extension also counts from its request, and may also have expired by the time it arrives."""
         if message.number != section.extension or section.leaving:
             return
         section.extension = 0
         section.until_ns = self._lease_end(section)
         if section.until_ns > self.now:
-            self._holds(section, "lock.renew")
+            self._record_holding(section, "lock.renew")
         else:
             self._on_lease_over(section)
 
     def _lease_end(self, section: Section) -> int:
         return section.asked_ns + held(self.lease)
 
-    def _holds(self, section: Section, event: str) -> None:
+    def _record_holding(self, section: Section, event: str) -> None:
         left = section.until_ns - self.now
-        self._effects += [Note({**self._told(section), "lock.lease_ns": left}, event), SetTimer("lapse", left)]
+        self._effects += [Note({**self._lock_fields(section), "lock.lease_ns": left}, event), SetTimer("lapse", left)]
 
     def _on_lease_over(self, section: Section) -> None:
-        """It does not take the lock to be its own any more; nobody need be told."""
-        self._effects.append(Note(self._told(section), "lock.lapse"))
+        """Stops considering the lock its own. Nobody needs to be told."""
+        self._effects.append(Note(self._lock_fields(section), "lock.lapse"))
         self._end()
 
     # One section
@@ -209,10 +209,11 @@ class LockClient:
         self._effects.append(SetTimer("retry", RETRY))
 
     def _work(self, section: Section) -> None:
-        """Writes, or is done.
+        """Makes the next write, or leaves the section.
 
-        It does not look at its clock first: it might be paused right after that, or the write be late on its way. What
-        protects the resource is the token (Kleppmann 2016).
+        It does not check its clock first, because it could be paused right after the check or the write could be
+        delayed. The
+        token is what protects the resource (Kleppmann 2016).
         """
         if not section.writes:
             self._leave(section)
@@ -232,7 +233,7 @@ class LockClient:
         self._effects.append(SetTimer("retry", RETRY))
 
     def _on_written(self, section: Section, message: Written) -> None:
-        """A write that was refused says that somebody else has the lock."""
+        """A rejected write means that another client has the lock."""
         if section.leaving or message.number != section.number:
             return
         section.writes = max(0, section.writes - 1)
@@ -242,21 +243,21 @@ class LockClient:
             self._leave(section)
 
     def _leave(self, section: Section, had: bool = True) -> None:
-        """Gives the lock back; from now on it is not used."""
+        """Stops using the lock and releases it."""
         if had:
-            self._effects.append(Note(self._told(section), "lock.leave"))
+            self._effects.append(Note(self._lock_fields(section), "lock.leave"))
         self._effects += [CancelTimer("lapse"), CancelTimer("work"), CancelTimer("give-up")]
         section.number, section.extension = self._next_number(), 0
-        self._give_back(section)
+        self._send_release(section)
 
-    def _give_back(self, section: Section) -> None:
+    def _send_release(self, section: Section) -> None:
         assert section.token is not None, "it had the lock"
         section.leaving += 1
         self._send(self.server, Release(section.number, section.lock, section.token))
         self._effects.append(SetTimer("retry", RETRY))
 
-    def _ask_again(self, section: Section) -> None:
-        """The same request, to the next server; an unanswered write goes to the same storage."""
+    def _retry(self, section: Section) -> None:
+        """Resends the request to the next server. A write is resent to the same storage."""
         if section.token is not None and not section.leaving:
             self._write(section)
             return
@@ -264,14 +265,14 @@ class LockClient:
         if section.token is None:
             self._ask(section)
         elif section.leaving < TRIES:
-            self._give_back(section)
+            self._send_release(section)
         else:
             self._end()
 
     def _on_redirect(self, section: Section, sender: str, message: Answer) -> None:
-        """Asks the server that leads, or a little later again; while it uses the lock, there is nothing to ask."""
+        """Asks the leader, or retries a little later. While it uses the lock, it has nothing to ask."""
         if sender != self.server:
-            return  # the request has gone elsewhere since
+            return  # the request has since been sent elsewhere
         using = section.token is not None and not section.leaving
         if message.leader and message.leader != sender:
             self.server = message.leader
@@ -290,7 +291,7 @@ class LockClient:
         self._effects += [CancelTimer(name) for name in TIMERS]
         self._pause()
 
-    # Small things
+    # Helpers
 
     def _proceed(self) -> None:
         self._effects += [CancelTimer("retry"), SetTimer("work", self.random.randint(*WORK))]
@@ -298,7 +299,7 @@ class LockClient:
     def _pause(self) -> None:
         self._effects.append(SetTimer("next", self.random.randint(*THINK)))
 
-    def _told(self, section: Section) -> dict[str, Any]:
+    def _lock_fields(self, section: Section) -> dict[str, Any]:
         return {"lock.name": section.lock, "lock.token": section.token}
 
     def _next_number(self) -> int:

@@ -1,4 +1,4 @@
-"""What clients and servers, servers among each other, and clients and the storage tell each other."""
+"""The messages between clients and servers, among servers, and between clients and the storage."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from typing import Any, ClassVar, Literal, NamedTuple
 
 MILLISECOND = 1_000_000
 LEASES = {"240ms": 240 * MILLISECOND, "80ms": 80 * MILLISECOND, "1s": 1_000 * MILLISECOND}
-"""How long a lease may last by the leading server's clock, by the names of the setting."""
+"""The length of a lease on the leader's clock, for each value of the setting."""
 LEASE = LEASES["240ms"]
 DRIFT_PPM = 100_000
-"""By how much the rate of a clock may be wrong: 10 %."""
+"""The maximum error of a clock's rate: 10%."""
 
 
 def held(lease: int) -> int:
-    """How much of a lease a client takes for its own, by its own clock, ns.
+    """The part of a lease that a client uses, in ns on its own clock.
 
-    With clocks within 10 % of the true rate this is over before the lease is: 0.8 / 0.9 < 1 / 1.1.
+    With clocks within 10% of the true rate, it ends before the lease does: 0.8 / 0.9 < 1 / 1.1.
     """
     return lease * 4 // 5
 
@@ -27,12 +27,12 @@ Status = Literal["granted", "extended", "released", "refused", "redirect"]
 
 
 class Hold(NamedTuple):
-    """Who has a lock, or had it last.
+    """The current or last holder of a lock.
 
     Attributes
     ----------
-    number: of the request that it was granted to.
-    held: whether the lock is held; else it is free.
+    number: the number of the request that was granted.
+    held: whether the lock is still held.
     """
 
     holder: str
@@ -42,12 +42,12 @@ class Hold(NamedTuple):
 
 
 class Operation(NamedTuple):
-    """One change of the table.
+    """One change to the table.
 
     Attributes
     ----------
-    hold: what the lock's entry is after it.
-    by, number: who asked for it, and in which request; the service itself lets leases expire.
+    hold: the lock's entry after the change.
+    by, number: the requester and its request number. Expiries are requested by the service itself.
     """
 
     what: What
@@ -58,7 +58,7 @@ class Operation(NamedTuple):
 
 
 class Version(NamedTuple):
-    """Orders tables: by the epoch of the server that made them, then one after the other."""
+    """Orders tables by the epoch of the server that made them, and then by sequence number."""
 
     epoch: int
     number: int
@@ -66,39 +66,39 @@ class Version(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """All locks, with the last token given and the operation that led to this table."""
+    """All locks, the last token issued, and the operation that produced this table."""
 
     holds: Mapping[str, Hold]
     token: int = 0
     last: Operation | None = None
 
     def after(self, operation: Operation) -> Table:
-        """The table that an operation leads to."""
+        """The table that results from an operation."""
         holds = {**self.holds, operation.lock: operation.hold}
         return Table(holds, max(self.token, operation.hold.token), operation)
 
 
 class Named:
-    """A message whose rows carry its name; a subclass says what else."""
+    """A message whose rows carry its name. Subclasses add fields."""
 
     EVENT: ClassVar[str]
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
-# Clients and servers. A client numbers its requests; an answer has the number of its request.
+# Clients and servers. A client numbers its requests, and a response repeats the number.
 
 
 @dataclass(frozen=True, slots=True)
 class Acquire(Named):
-    """The client wants the lock. `wait_ns`: for how long it waits at most; 0: it does not; None: for ever."""
+    """Requests a lock. `wait_ns` is the maximum wait: 0 for none, and None for no limit."""
 
     EVENT = "lock.request"
     number: int
@@ -111,7 +111,7 @@ class Acquire(Named):
 
 @dataclass(frozen=True, slots=True)
 class Extend(Named):
-    """The client wants the lease of its grant to begin anew."""
+    """Asks to restart the lease of a grant."""
 
     EVENT = "lock.extend_request"
     number: int
@@ -124,7 +124,7 @@ class Extend(Named):
 
 @dataclass(frozen=True, slots=True)
 class Release(Named):
-    """The client does not need the lock any more."""
+    """Releases a lock."""
 
     EVENT = "lock.release_request"
     number: int
@@ -137,7 +137,7 @@ class Release(Named):
 
 @dataclass(frozen=True, slots=True)
 class Answer(Named):
-    """What became of a request; `redirect` goes with the server that leads, where that is known."""
+    """The outcome of a request. A `redirect` names the leader, if it is known."""
 
     EVENT = "lock.answer"
     number: int
@@ -155,7 +155,7 @@ class Answer(Named):
 
 @dataclass(frozen=True, slots=True)
 class Prepare(Named):
-    """Follow me under this epoch, and tell me what you store."""
+    """Asks a server to follow this epoch, and to report its table."""
 
     EVENT = "lock.prepare"
     epoch: int
@@ -166,7 +166,7 @@ class Prepare(Named):
 
 @dataclass(frozen=True, slots=True)
 class Promise(Named):
-    """I follow nobody of an earlier epoch any more; this is what I store."""
+    """Promises to follow no earlier epoch, and reports the server's table."""
 
     EVENT = "lock.promise"
     epoch: int
@@ -179,7 +179,7 @@ class Promise(Named):
 
 @dataclass(frozen=True, slots=True)
 class Store(Named):
-    """The leading server's table; sent again and again, it also says that the server is there."""
+    """The leader's table. It is sent repeatedly, and so doubles as a heartbeat."""
 
     EVENT = "lock.store"
     version: Version
@@ -191,7 +191,7 @@ class Store(Named):
 
 @dataclass(frozen=True, slots=True)
 class Stored(Named):
-    """I store this version, or I follow a later epoch and do not."""
+    """Acknowledges this version, or rejects it by naming a later epoch."""
 
     EVENT = "lock.stored"
     epoch: int
@@ -206,7 +206,7 @@ class Stored(Named):
 
 @dataclass(frozen=True, slots=True)
 class Write(Named):
-    """A write to what the lock guards, with the token of the grant."""
+    """A write to the guarded resource, with the token of the grant."""
 
     EVENT = "lock.write"
     number: int
@@ -219,7 +219,7 @@ class Write(Named):
 
 @dataclass(frozen=True, slots=True)
 class Written(Named):
-    """Whether the write was accepted."""
+    """Says whether the write was accepted."""
 
     EVENT = "lock.written"
     number: int

@@ -1,4 +1,4 @@
-"""The lock service with one rule broken each, for the checks to find."""
+"""Mutants of the lock service, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tracekit.protocols import Mutant
 
 
 class WithoutFencing(Storage):
-    """Takes every write, whatever its token."""
+    """Accepts every write, whatever its token."""
 
     def _accepts(self, write: Write) -> bool:
         return True
@@ -40,14 +40,14 @@ class ForgetfulStorage(Storage):
 
 
 class ReleaseByAnybody(LockNode):
-    """Frees a lock for whoever asks for it, also for a client whose lease was over and which has not noticed."""
+    """Releases a lock for any client, even one that has not noticed that its lease expired."""
 
     def _may_release(self, sender: str, request: Release, hold: Hold) -> bool:
         return hold.held
 
 
 class ExtendsWhatIsOver(LockNode):
-    """Extends the lease of whoever asks, be it over or not."""
+    """Extends any client's lease, even an expired one."""
 
     def _on_extend(self, sender: str, request: Extend) -> None:
         hold = Hold(sender, request.number, request.token, held=True)
@@ -62,14 +62,14 @@ class LosesLocks(LockNode):
 
 
 class DoesNotWait(LockNode):
-    """Takes over and regards the leases that its predecessor granted as over."""
+    """Takes over and treats its predecessor's leases as expired."""
 
     def _lease_at_takeover(self) -> int:
         return 0
 
 
 class ForgetsTokens(LockNode):
-    """Takes over with the locks, and counts tokens anew from those that it finds held."""
+    """Takes over with the locks, but restarts the token counter from the locks that are held."""
 
     def _recovered(self, promises: list[Promise]) -> Table:
         table = super()._recovered(promises)
@@ -78,7 +78,7 @@ class ForgetsTokens(LockNode):
 
 
 class TrustsItsClock(LockClient):
-    """Takes the whole lease for its own, from when it heard of it, as if all clocks ran alike."""
+    """Uses the whole lease from when the grant arrives, as if all clocks ran at the same rate."""
 
     def _lease_end(self, section: Section) -> int:
         return self.now + self.lease
@@ -140,4 +140,4 @@ BUGS = by_name(
         workload=Locking(client=TrustsItsClock),
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

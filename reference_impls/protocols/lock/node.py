@@ -1,4 +1,4 @@
-"""A server of the lock service: it leads and decides about locks, or follows and stores what the leader decides."""
+"""A server of the lock service. The leader decides about locks, and followers store its decisions."""
 
 from __future__ import annotations
 
@@ -27,44 +27,44 @@ from reference_impls.protocols.lock.messages import (
 from reference_impls.runtime.effects import CancelTimer, Effect, Message, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
 
-BEAT = 20 * MILLISECOND
-"""How often the leading server sends its table to the others."""
-SILENCE = (70 * MILLISECOND, 140 * MILLISECOND)
-"""After hearing nothing for so long, a server tries to take over."""
+HEARTBEAT = 20 * MILLISECOND
+"""The interval at which the leader sends its table to the others."""
+ELECTION_TIMEOUT = (70 * MILLISECOND, 140 * MILLISECOND)
+"""A server tries to take over after hearing nothing for a time in this range."""
 
 
 class Expire(NamedTuple):
-    """The lease of a grant is over by the leading server's clock; it waits its turn like a client's request."""
+    """A lease has expired on the leader's clock. This is queued like a client's request."""
 
     lock: str
     token: int
 
 
 ANSWERS: Mapping[str, Status] = {"grant": "granted", "extend": "extended", "release": "released"}
-"""What a client is told of what it asked for."""
+"""The status that a client gets for each kind of operation."""
 
 Asked = tuple[str, Acquire | Extend | Release | Expire]
-"""Who asks, and for what."""
+"""A request with its sender."""
 
 
 class LockNode:
-    """One server; a majority of them has to be up and connected for locks to be granted.
+    """One server. Locks are granted only while a majority of the servers is up and connected.
 
     Parameters
     ----------
-    lease: how long a lease lasts by its clock, ns.
+    lease: the length of a lease on its clock, in ns.
 
     Attributes
     ----------
-    epoch: the latest epoch that it has promised to follow, or leads; epoch e belongs to the server at place e mod n.
+    epoch: the latest epoch that it leads or has promised to follow. Epoch e belongs to the server with index e mod n.
     version, table: the newest table that it stores.
-    role: follower, candidate (it asks to be followed) or leader.
-    promises: candidate: what each server that follows it stores.
-    stored: leader: who stores the current table.
-    deciding: leader: whether a majority has not stored it yet; meanwhile nothing else is decided.
-    inbox: leader: requests that wait to be decided.
-    waiting: leader: for each lock, the requests that wait for it to become free.
-    until: leader: what its clock shows when the lease on each lock is over.
+    role: follower, candidate or leader.
+    promises: on a candidate, the promise of each server that follows it.
+    stored: on the leader, the servers that store the current table.
+    deciding: on the leader, whether that table still lacks a majority. Nothing else is decided meanwhile.
+    inbox: on the leader, the requests that wait to be decided.
+    waiting: on the leader, the requests that wait for each lock to become free.
+    until: on the leader, when each lock's lease ends on its clock.
     """
 
     def __init__(self, name: str, names: Sequence[str], random: Random, lease: int = LEASE) -> None:
@@ -90,17 +90,17 @@ class LockNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """What was promised and stored survives a crash; who waits and when leases end does not."""
+        """Promises and tables survive a crash, but waiting requests and lease deadlines do not."""
         again = bool(stable.cells)
         self.epoch = stable.cells.get("epoch", 0)
         self.version = stable.cells.get("version", self.version)
         self.table = stable.cells.get("table", self.table)
         self._effects = [Persist({"epoch": self.epoch}), Note({}, "lock.restart" if again else "lock.init")]
-        self._listen(0 if self.name == self.names[0] and not again else None)
+        self._reset_election_timer(0 if self.name == self.names[0] and not again else None)
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A client's request, or a message of another server."""
+        """Handles a client's request, or a message from another server."""
         self._effects, self.now = [], now_ns
         if isinstance(message, Acquire | Extend | Release):
             self._on_request(sender, message)
@@ -115,7 +115,7 @@ class LockNode:
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Silence, a beat, the end of a lease, or of a client's patience."""
+        """Handles an election timeout, a heartbeat, the end of a lease, or a client's wait timeout."""
         self._effects, self.now = [], now_ns
         what, _, which = name.partition(" ")
         if what == "silence":
@@ -125,13 +125,13 @@ class LockNode:
         elif what == "lease":
             self._on_lease_over(which)
         else:
-            self._on_patience_over(which)
+            self._on_wait_timeout(which)
         return self._effects
 
     # Following: the acceptor of Paxos, phases 1 (b) and 2 (b)
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Promises to follow no earlier epoch, and says what it stores; an earlier epoch's server is told of this."""
+        """Promises to follow no earlier epoch and reports its table. A stale candidate is told the current epoch."""
         if message.epoch < self.epoch:
             self._send(sender, Stored(self.epoch, self.version))
             return
@@ -148,18 +148,18 @@ class LockNode:
         self._send(sender, Stored(self.epoch, message.version))
 
     def _follow(self, epoch: int) -> None:
-        """Hears of the server that leads an epoch, or wants to."""
+        """Follows the server that leads an epoch or is a candidate for it."""
         if epoch > self.epoch:
             self.epoch = epoch
             self._effects.append(Persist({"epoch": epoch}))
         if self.role != "follower":
             self._step_down()
-        self._listen()
+        self._reset_election_timer()
 
     def _step_down(self) -> None:
-        """Who leads no more forgets what only a leader knows: who waits, and when leases end."""
+        """Steps down, and forgets the leader's volatile state: the waiting requests and the lease deadlines."""
         timers = [f"lease {lock}" for lock in self.until] + [
-            f"patience {client}" for asked in self.waiting.values() for client, _ in asked
+            f"wait {client}" for asked in self.waiting.values() for client, _ in asked
         ]
         self._effects += [CancelTimer("beat"), *(CancelTimer(name) for name in timers)]
         self.role, self.deciding = "follower", False
@@ -167,34 +167,34 @@ class LockNode:
         self.waiting.clear()
         self.until.clear()
 
-    def _listen(self, for_ns: int | None = None) -> None:
-        wait = self.random.randint(*SILENCE) if for_ns is None else for_ns
+    def _reset_election_timer(self, for_ns: int | None = None) -> None:
+        wait = self.random.randint(*ELECTION_TIMEOUT) if for_ns is None else for_ns
         self._effects.append(SetTimer("silence", wait))
 
     # Taking over: the proposer of Paxos, phases 1 (a) and 2 (a)
 
     def _campaign(self) -> None:
-        """Asks to be followed under the next epoch that is its own."""
-        place, n = self.names.index(self.name), len(self.names)
-        self.epoch += (place - self.epoch - 1) % n + 1
+        """Becomes a candidate for the next epoch that belongs to it."""
+        index, n = self.names.index(self.name), len(self.names)
+        self.epoch += (index - self.epoch - 1) % n + 1
         self.role = "candidate"
         self.promises = {self.name: Promise(self.epoch, self.version, self.table)}
         self._effects.append(Persist({"epoch": self.epoch}))
         for other in self.others:
             self._send(other, Prepare(self.epoch))
-        self._listen()
+        self._reset_election_timer()
         self._lead_if_followed()
 
     def _on_promise(self, sender: str, message: Promise) -> None:
-        """One more follows."""
+        """Counts a promise."""
         if self.role == "candidate" and message.epoch == self.epoch:
             self.promises[sender] = message
             self._lead_if_followed()
 
     def _lead_if_followed(self) -> None:
-        """With a majority it leads, from the newest table that any of them stores.
+        """Becomes leader once it has a majority, starting from the newest table among their promises.
 
-        Whatever an earlier leader told somebody was stored by a majority, so one of these has it, or a newer one.
+        Anything that an earlier leader revealed was stored by a majority, so one of them has that table or a newer one.
         """
         if len(self.promises) < self.majority:
             return
@@ -202,8 +202,8 @@ class LockNode:
         self.table = self._recovered(list(self.promises.values()))
         self.version = Version(self.epoch, 0)
         self._effects.append(CancelTimer("silence"))
-        # Every lease begins anew: a client may have been given one, or an extension, just before this server was
-        # followed (Chubby, section 2.9).
+        # Every lease restarts, because a client may have got a grant or an extension just before the takeover (Chubby,
+        # section 2.9).
         for lock, hold in sorted(self.table.holds.items()):
             if hold.held:
                 self._begin_lease(lock, self._lease_at_takeover())
@@ -215,10 +215,10 @@ class LockNode:
     def _lease_at_takeover(self) -> int:
         return self.lease
 
-    # Leading: one operation after the other
+    # Leading: one operation at a time
 
     def _on_request(self, sender: str, request: Acquire | Extend | Release) -> None:
-        """Only the leading server decides."""
+        """Queues a request on the leader. Other servers redirect it."""
         if self.role == "leader":
             self.inbox.append((sender, request))
             self._decide()
@@ -227,7 +227,7 @@ class LockNode:
         self._reply(sender, Answer(request.number, "redirect", request.lock, leader=leader))
 
     def _decide(self) -> None:
-        """The next request that changes something, unless an earlier change is still to be stored."""
+        """Handles queued requests until one makes a change that a majority must store first."""
         while self.inbox and not self.deciding:
             sender, request = self.inbox.popleft()
             if isinstance(request, Acquire):
@@ -240,10 +240,10 @@ class LockNode:
                 self._on_expire(request)
 
     def _on_acquire(self, sender: str, request: Acquire) -> None:
-        """A free lock is granted, with the next token; one that is held is waited for, as long as the client likes."""
+        """Grants a free lock with the next token. For a held lock, the request waits as long as the client allows."""
         hold = self.table.holds.get(request.lock)
         if hold and (hold.holder, hold.number) == (sender, request.number):
-            if hold.held:  # asked again: the answer was lost
+            if hold.held:  # a retry after a lost response
                 self._reply(sender, Answer(request.number, "granted", request.lock, hold.token))
             return
         if hold is None or not hold.held:
@@ -258,22 +258,22 @@ class LockNode:
         queue = self.waiting.setdefault(request.lock, [])
         earlier = [asked for asked in queue if asked[0] == sender]
         if (sender, request) in earlier:
-            return  # asked again
+            return  # a retry
         for asked in earlier:
             queue.remove(asked)
         queue.append((sender, request))
         if request.wait_ns is not None:
-            self._effects.append(SetTimer(f"patience {sender}", request.wait_ns))
+            self._effects.append(SetTimer(f"wait {sender}", request.wait_ns))
 
-    def _on_patience_over(self, client: str) -> None:
-        """Try-acquire with a timeout: the lock was not free in time."""
+    def _on_wait_timeout(self, client: str) -> None:
+        """Refuses a request whose lock did not become free within its timeout."""
         for queue in self.waiting.values():
             for asked in [asked for asked in queue if asked[0] == client]:
                 queue.remove(asked)
                 self._refuse(client, asked[1])
 
     def _on_extend(self, sender: str, request: Extend) -> None:
-        """The lease begins anew, unless it is over."""
+        """Restarts the lease, unless it has expired."""
         hold = self.table.holds.get(request.lock)
         if hold is not None and self._may_extend(sender, request, hold):
             self._propose(Operation("extend", request.lock, hold, sender, request.number))
@@ -281,7 +281,7 @@ class LockNode:
             self._refuse(sender, request)
 
     def _on_release(self, sender: str, request: Release) -> None:
-        """The holder gives the lock back; nobody else can."""
+        """Releases the lock, if the sender is its holder."""
         hold = self.table.holds.get(request.lock)
         if hold is not None and self._may_release(sender, request, hold):
             self._propose(Operation("release", request.lock, hold._replace(held=False), sender, request.number))
@@ -289,21 +289,21 @@ class LockNode:
             self._refuse(sender, request)
 
     def _on_lease_over(self, lock: str) -> None:
-        """The clock of this server decides, since no client can be asked whether it is still there."""
+        """Queues the expiry. The leader's clock decides, because the client may be unreachable."""
         hold = self.table.holds.get(lock)
         if self.role == "leader" and hold is not None and hold.held:
             self.inbox.append((self.name, Expire(lock, hold.token)))
             self._decide()
 
     def _on_expire(self, request: Expire) -> None:
-        """Unless the lease was extended, or the lock given back, while this waited its turn."""
+        """Expires the lease, unless it was extended or released while the expiry was queued."""
         lock, hold = request.lock, self.table.holds[request.lock]
         if not hold.held or hold.token != request.token:
             return
         if self.now >= self.until[lock]:
             self._propose(Operation("expire", lock, hold._replace(held=False), self.name))
         else:
-            # A timer may run out a nanosecond too soon by the clock.
+            # A timer may fire a nanosecond early on this clock.
             self._effects.append(SetTimer(f"lease {lock}", max(MILLISECOND, self.until[lock] - self.now)))
 
     def _may_extend(self, sender: str, request: Extend, hold: Hold) -> bool:
@@ -313,9 +313,9 @@ class LockNode:
         return hold.held and (hold.holder, hold.token) == (sender, request.token)
 
     def _propose(self, operation: Operation) -> None:
-        """Phase 2 (a): the next table, which counts when a majority stores it.
+        """Phase 2 (a): proposes the next table, which takes effect once a majority stores it.
 
-        The server's lease begins here, after the client asked and so after the client's own part of it began.
+        The server's lease starts here, which is after the client asked and so after the client's part of it started.
         """
         self.table = self.table.after(operation)
         if operation.what in ("grant", "extend"):
@@ -336,10 +336,10 @@ class LockNode:
     def _send_table(self) -> None:
         for other in self.others:
             self._send(other, Store(self.version, self.table))
-        self._effects.append(SetTimer("beat", BEAT))
+        self._effects.append(SetTimer("beat", HEARTBEAT))
 
     def _on_stored(self, sender: str, message: Stored) -> None:
-        """One more stores the table, or follows somebody else."""
+        """Counts an acknowledgement, or follows a later epoch."""
         if message.epoch > self.epoch:
             self._follow(message.epoch)
         elif self.role == "leader" and message.version == self.version:
@@ -347,7 +347,7 @@ class LockNode:
             self._on_majority()
 
     def _on_majority(self) -> None:
-        """Now the operation has happened: whoever takes over finds it. Clients are told, and the next one follows."""
+        """Completes an operation that a majority stores, so that any new leader finds it. Then starts the next."""
         if not self.deciding or len(self.stored) < self.majority:
             return
         self.deciding = False
@@ -355,13 +355,14 @@ class LockNode:
             self._effects.append(Note({"lock.epoch": self.epoch}, "lock.lead"))
         operation = self.table.last
         if operation is not None:
-            # After a takeover, the last operation is told again: the server before may have crashed before it did.
-            self._tell(operation)
+            # After a takeover the last operation is announced again, since the old leader may have crashed before it
+            # could.
+            self._announce(operation)
         if self.version.number == 1:
-            self._keep(operation)
+            self._record_kept_locks(operation)
         self._decide()
 
-    def _tell(self, operation: Operation) -> None:
+    def _announce(self, operation: Operation) -> None:
         what, lock, hold, by, number = operation
         fields: dict[str, Any] = {"lock.name": lock, "lock.holder": hold.holder, "lock.token": hold.token}
         if what in ("grant", "extend"):
@@ -378,13 +379,13 @@ class LockNode:
             queue = self.waiting.get(lock)
             if queue:
                 client, request = queue.pop(0)
-                self._effects.append(CancelTimer(f"patience {client}"))
+                self._effects.append(CancelTimer(f"wait {client}"))
                 self.inbox.appendleft((client, request))
 
-    def _keep(self, told: Operation | None) -> None:
-        """After a takeover: what was held still is."""
+    def _record_kept_locks(self, announced: Operation | None) -> None:
+        """After a takeover, records that the held locks are still held."""
         for lock, hold in sorted(self.table.holds.items()):
-            if hold.held and not (told is not None and told.lock == lock and told.what == "grant"):
+            if hold.held and not (announced is not None and announced.lock == lock and announced.what == "grant"):
                 fields = {"lock.name": lock, "lock.holder": hold.holder, "lock.token": hold.token}
                 self._effects.append(Note({**fields, "lock.lease_ns": self.until[lock] - self.now}, "lock.keep"))
 

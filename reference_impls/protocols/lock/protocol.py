@@ -1,4 +1,4 @@
-"""The lock service as tracekit offers it: promises, faults, mutants, workload."""
+"""The design of the lock service: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ DESIGN = Design(
     node=LockNode,
     workload=Locking(),
     bugs=BUGS,
-    # Leases rest on clocks whose rates are bounded, and promises on disks that keep what was stored.
+    # Leases assume bounded clock rates, and promises assume disks that keep their data.
     tolerates=tuple(fault for fault in FAULTS if fault not in ("clock-step", "disk-loss")),
     bounds={"drift_ppm": DRIFT_PPM},
-    arguments=lambda simulation, place: {"lease": LEASES[simulation.settings["lease"]]},
+    arguments=lambda simulation, index: {"lease": LEASES[simulation.settings["lease"]]},
     settings={"lease": Setting("How long a lease lasts by the clock of the server that leads.", tuple(LEASES))},
 )

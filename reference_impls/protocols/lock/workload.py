@@ -1,4 +1,4 @@
-"""Clients of a lock service and the storage that the locks guard. All of them are at risk, as the servers are."""
+"""The clients of a lock service, and the storage that the locks guard. Faults hit them as well as the servers."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from tracekit.protocols import Simulation
 
 STORAGE = "storage"
 LOCKS = 2
-"""How many locks there are; few, so that clients wait for each other."""
+"""The number of locks. It is small, so that clients contend."""
 
 
 @dataclass(frozen=True)
 class Locking:
-    """What a protocol, or a mutant of it, says of clients and storage; called with a simulation, it is their workload.
+    """The client and storage classes of the protocol or a mutant. Calling it with a simulation creates the workload.
 
     Attributes
     ----------
-    client: makes a client from its name, the servers, the storage's name, the locks, its number of sections and its
-        randomness and the length of a lease.
-    storage: makes the storage.
+    client: creates a client from its name, the servers, the storage's name, the locks, its number of sections, its
+        random generator and the lease length.
+    storage: creates the storage.
     """
 
     client: Callable[..., Process] = LockClient
@@ -43,8 +43,8 @@ class LockingWorkload:
 
     Attributes
     ----------
-    active: clients that are not done.
-    acquired: how often a lock was held.
+    active: how many clients have not finished.
+    acquired: how many times a lock has been acquired.
     """
 
     make: Locking
@@ -54,7 +54,7 @@ class LockingWorkload:
     stage: Stage = field(init=False)
 
     def begin(self, stage: Stage) -> None:
-        """Starts storage and clients."""
+        """Starts the storage and the clients."""
         self.stage = stage
         stage.on_event("lock.acquire", self._acquired)
         stage.start(STORAGE, self.make.storage, at_risk=True)
@@ -69,10 +69,10 @@ class LockingWorkload:
             stage.start(name, make, at_risk=True)
 
     def completed(self, operations: int) -> None:
-        """There are no operations: whoever holds a lock records it."""
+        """There are no history operations. Lock holders record their own events."""
 
     def ended(self, name: str) -> None:
-        """After the last client, what it left is let expire."""
+        """After the last client has finished, leaves time for its leases to expire."""
         self.active -= 1
         if not self.active:
             self.stage.heal()

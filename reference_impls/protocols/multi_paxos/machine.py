@@ -1,8 +1,7 @@
-"""The replicated machine S = (Q, Sigma, delta, q0) of Schneider 1990: deterministic, so that equal commands in equal
-order lead to equal states.
+"""The replicated state machine S = (Q, Sigma, delta, q0) of Schneider 1990.
 
-Q: what the store holds and the latest result of every client; Sigma: the commands of `kv_store`, and the no-op, which
-changes nothing; delta: `apply`; q0: the empty store.
+It is deterministic, so the same commands in the same order lead to the same state. Q is the store's contents and every
+client's latest result. Sigma is the commands of `kv_store`, and the no-op. delta is `apply`, and q0 is the empty store.
 """
 
 from __future__ import annotations
@@ -17,21 +16,21 @@ NO_OP = "no-op"
 
 
 class Outcome(NamedTuple):
-    """What came of a command; `executed`: false where the client's session already had its result."""
+    """The outcome of a command. `executed` is false if the client's session already had its result."""
 
     executed: bool
     result: Result | None
 
 
 class Contents(NamedTuple):
-    """A state in full: values by key, the latest request and its result by client."""
+    """A complete state: the value of each key, and the latest request and result of each client."""
 
     values: dict[str, str]
     sessions: dict[str, tuple[int, Result]]
 
 
 class Machine:
-    """The machine, with a digest of its state that costs a few hashes a command, however large the state is."""
+    """The machine, with an incremental state digest that costs a few hashes per command."""
 
     def __init__(self) -> None:
         self.store = KvStore()
@@ -39,15 +38,15 @@ class Machine:
 
     @property
     def digest(self) -> str:
-        """Equal for equal states: the exclusive or of the hashes of all entries."""
+        """A digest that is equal for equal states: the XOR of the hashes of all entries."""
         return f"{self._sum:016x}"
 
     def contents(self) -> Contents:
-        """The state, for a checkpoint."""
+        """A copy of the state, for a checkpoint."""
         return Contents(dict(self.store.values), dict(self.store.sessions))
 
-    def take_over(self, contents: Contents) -> None:
-        """Goes on from a state."""
+    def restore(self, contents: Contents) -> None:
+        """Replaces the state."""
         self.store.values, self.store.sessions = dict(contents.values), dict(contents.sessions)
         self._sum = 0
         for key, value in contents.values.items():
@@ -56,7 +55,7 @@ class Machine:
             self._sum ^= _session(client, number, result)
 
     def apply(self, command: Command | None) -> Outcome:
-        """delta: the next state and the command's output."""
+        """The transition function delta. Returns the command's output."""
         if command is None:
             return Outcome(True, None)
         before = self._entries(command)
@@ -67,14 +66,14 @@ class Machine:
         return Outcome(executed, self.store.sessions[command.client][1])
 
     def _is_new(self, command: Command) -> bool:
-        """A command chosen for two slots is executed once: clients number their requests (PMMC: perform)."""
+        """Clients number their requests, so a command chosen for two slots is executed once (PMMC: perform)."""
         return command.number > self.store.sessions.get(command.client, (0, None))[0]
 
     def _execute(self, command: Command) -> Result:
         return self.store.execute(command)
 
     def _entries(self, command: Command) -> int:
-        """The hashes of the entries that a command may change."""
+        """The combined hash of the entries that a command may change."""
         value, session = self.store.values.get(command.key), self.store.sessions.get(command.client)
         first = 0 if value is None else _value(command.key, value)
         return first if session is None else first ^ _session(command.client, *session)
@@ -93,5 +92,5 @@ def _hash(text: str) -> int:
 
 
 def digest_of(command: Command | None) -> str:
-    """Equal for equal commands, and only for those."""
+    """A string that is equal only for equal commands."""
     return NO_OP if command is None else command.digest

@@ -1,4 +1,4 @@
-"""The messages of both phases for many slots, of learning, of the leader's life, and of clients."""
+"""The messages of both phases for many slots, and those for learning, heartbeats and clients."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Pvalue(NamedTuple):
-    """A ballot, a slot and a command, in PMMC's terms: a proposal for an instance. None: the no-op."""
+    """PMMC's term for a proposal: a ballot, a slot and a command. None is the no-op."""
 
     ballot: int
     slot: int
@@ -33,12 +33,12 @@ class Prepare(Named):
 
 @dataclass(frozen=True, slots=True)
 class Promise(Named):
-    """Phase 1(b), one short message for all slots (3).
+    """Phase 1(b): one short message for all slots (3).
 
     Attributes
     ----------
-    accepted: what the acceptor has accepted in slots of which it does not know the outcome.
-    first, chosen: what it knows to be chosen, from the slot on that was asked for.
+    accepted: what the acceptor has accepted in slots whose outcome it does not know.
+    first, chosen: the commands that it knows to be chosen, from the requested slot on.
     """
 
     EVENT = "paxos.promise"
@@ -75,7 +75,7 @@ class Accepted(Named):
 
 @dataclass(frozen=True, slots=True)
 class Refusal(Named):
-    """The acceptor has promised a higher ballot; the leader of the lower one is preempted (PMMC)."""
+    """The acceptor has promised a higher ballot, which preempts the leader of the lower one (PMMC)."""
 
     EVENT = "paxos.refusal"
     ballot: int
@@ -99,7 +99,7 @@ class Chosen(Named):
 
 @dataclass(frozen=True, slots=True)
 class Heartbeat(Named):
-    """The leader is there; `decided`: up to which slot it knows every decision."""
+    """The leader is alive, and knows every decision up to the slot `decided`."""
 
     EVENT = "paxos.heartbeat"
     ballot: int
@@ -136,14 +136,14 @@ class ClientRequest(Named):
 
 @dataclass(frozen=True, slots=True)
 class ClientResponse(Named):
-    """The answer to a client.
+    """The response to a client.
 
     Attributes
     ----------
     number: the request's serial number.
-    status: ok, fail (the command was executed and refused: a cas that did not match), or redirect: ask `leader`, who
-        is empty where no leader is known.
-    value: what a read returned, as canonical JSON; None: nothing.
+    status: ok, fail (a cas that did not match), or redirect.
+    value: what a read returned as canonical JSON, or None for nothing.
+    leader: the server to ask after a redirect. It is empty if no leader is known.
     """
 
     EVENT = "smr.client_response"
@@ -154,6 +154,6 @@ class ClientResponse(Named):
 
 
 def proposal_fields(pvalue: Pvalue) -> dict[str, Any]:
-    """A proposal as its rows carry it."""
+    """The fields that record a proposal."""
     ballot, slot, command = pvalue
     return {"paxos.instance": slot, "paxos.ballot": ballot, "paxos.value": digest_of(command)}

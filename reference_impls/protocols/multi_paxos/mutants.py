@@ -1,4 +1,4 @@
-"""Multi-Paxos with one rule broken each. The bug is never forced; faults only bring its opportunity about."""
+"""Mutants of Multi-Paxos, each with one rule broken. Faults give a bug the chance to show, but never force it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tracekit.protocols import Mutant
 
 
 class OutOfOrder(MultiPaxosNode):
-    """Applies a decision when it learns it, though earlier ones are missing."""
+    """Applies a decision as soon as it learns it, even if earlier ones are missing."""
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
@@ -37,38 +37,38 @@ class OutOfOrder(MultiPaxosNode):
 
 
 class Forgetful(Machine):
-    """A machine that may forget to ask whether a request was executed before."""
+    """A machine that can skip the check for requests that were already executed."""
 
-    asks = False
+    deduplicates = False
 
     def _is_new(self, command: Command) -> bool:
-        return not self.asks or super()._is_new(command)
+        return not self.deduplicates or super()._is_new(command)
 
 
 class ApplyTwice(MultiPaxosNode):
-    """After a restart, replays its whole log onto the state of its checkpoint, whatever that contains."""
+    """After a restart, replays its whole log on top of its checkpoint."""
 
     def make_machine(self) -> Machine:
         machine = Forgetful()
-        machine.asks = True
+        machine.deduplicates = True
         return machine
 
     def _recover(self) -> None:
         assert isinstance(self.machine, Forgetful), "every incarnation starts with one, or with a copy of one"
-        self.applied, self.machine.asks = 0, False
+        self.applied, self.machine.deduplicates = 0, False
         super()._recover()
-        self.machine.asks = True
+        self.machine.deduplicates = True
 
 
 class ForgetSession(MultiPaxosNode):
-    """Executes a command as often as it was chosen."""
+    """Executes a command every time it is chosen."""
 
     def make_machine(self) -> Machine:
         return Forgetful()
 
 
 class Lossy(Machine):
-    """A machine that is a cache: by chance it does not keep what it is told to."""
+    """A machine that randomly drops writes, like a cache."""
 
     def __init__(self, random: Random) -> None:
         super().__init__()
@@ -81,14 +81,14 @@ class Lossy(Machine):
 
 
 class NonDeterministic(MultiPaxosNode):
-    """Its machine's next state is a matter of chance."""
+    """Uses a machine whose next state is random."""
 
     def make_machine(self) -> Machine:
         return Lossy(self.random)
 
 
 class IgnoreReports(MultiPaxosNode):
-    """A new leader takes every slot whose decision it does not know for a gap, and fills it with a no-op."""
+    """A new leader treats every slot whose decision it does not know as a gap, and fills it with a no-op."""
 
     def _reported(self) -> dict[int, Pvalue]:
         return {}
@@ -99,7 +99,7 @@ class IgnoreReports(MultiPaxosNode):
 
 
 class ForgetPromise(MultiPaxosNode):
-    """Makes what it accepts stable and not what it promises."""
+    """Persists what it accepts, but not what it promises."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         accepted = [pvalue.ballot for cell, pvalue in stable.cells.items() if cell.startswith("accepted ")]
@@ -108,21 +108,21 @@ class ForgetPromise(MultiPaxosNode):
 
 
 class DecideAlone(MultiPaxosNode):
-    """A leader takes a command for chosen when its own acceptor has accepted it."""
+    """A leader considers a command chosen once its own acceptor has accepted it."""
 
-    def _copies_needed(self) -> int:
+    def _replicas_needed(self) -> int:
         return 1
 
 
 class ShiftedCatchUp(MultiPaxosNode):
-    """Answers a replica that missed something with the decisions from the next slot on, as if they were asked for."""
+    """Responds to a catch-up request with decisions that are off by one slot."""
 
     def _missed(self, first: int) -> tuple[Command | None, ...]:
         return super()._missed(first + 1)
 
 
 class LocalReads(MultiPaxosNode):
-    """Answers a read from its own state, without giving it a slot."""
+    """Serves a read from its own state, without giving it a slot."""
 
     def _on_request(self, client: str, message: ClientRequest) -> None:
         command = message.command
@@ -134,11 +134,11 @@ class LocalReads(MultiPaxosNode):
 
 
 RESTARTS = Ambush("smr.apply", chance=0.02, down_ns=20 * MILLISECOND, times=10)
-"""Replicas crash now and then after they applied a command."""
+"""Replicas occasionally crash after applying a command."""
 LEADERS = Ambush("paxos.lead", chance=0.7, down_ns=200 * MILLISECOND, times=12)
-"""New leaders crash, with proposals under way."""
+"""New leaders crash with proposals in flight."""
 PROMISES = Ambush("paxos.prepare", chance=0.5, down_ns=2 * MILLISECOND, times=40)
-"""Acceptors crash just after a promise, and are back at once."""
+"""Acceptors crash right after a promise, and restart immediately."""
 
 BUGS = by_name(
     Bug(
@@ -198,4 +198,4 @@ BUGS = by_name(
         ("partition", "loss"),
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

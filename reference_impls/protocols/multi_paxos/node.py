@@ -27,48 +27,48 @@ from reference_impls.runtime.process import Stable
 from reference_impls.workloads.kv_store import Command
 
 MILLISECOND = 1_000_000
-PATIENCE = (150 * MILLISECOND, 300 * MILLISECOND)
-"""How long a node waits for a sign of a leader before it begins a ballot; random, so that they seldom collide (2.4)."""
+ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)
+"""How long a node waits for a leader before it starts a ballot. It is random, to avoid collisions (2.4)."""
 HEARTBEAT = 50 * MILLISECOND
-"""How often a leader shows that it is there, and repeats what was not answered."""
+"""The interval at which a leader sends heartbeats and repeats unanswered requests."""
 CHECKPOINT = 25
-"""After so many commands a replica makes its state stable."""
-MOST_MISSED = 100
-"""How many decisions one message carries at most."""
+"""A replica persists its state after this many commands."""
+MAX_MISSED = 100
+"""The maximum number of decisions in one message."""
 
 FOLLOWING, PREPARING, LEADING = "following", "preparing", "leading"
 
 
 class MultiPaxosNode:
-    """One node. A handler first makes stable what it is about to promise, then records it, and only then sends it."""
+    """One node. A handler first persists what it is about to promise, then records it, and only then sends it."""
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         self.name = name
         self.members = members
         self.others = [member for member in members if member != name]
-        self.place = members.index(name)
+        self.rank = members.index(name)
         self.random = random
-        # Acceptor, stable: one promise for all slots; what was accepted in slots whose decision is not known (2.5)
+        # Acceptor (stable): one promise for all slots, and what it accepted in slots with an unknown decision (2.5)
         self.promised = 0
         self.accepted: dict[int, Pvalue] = {}
-        # Replica: decisions without a gap (stable), those after a gap, and the machine up to `applied`
+        # Replica: the gap-free prefix of decisions (stable), those after a gap, and the machine up to `applied`
         self.decided: list[Command | None] = []
         self.ahead: dict[int, Command | None] = {}
         self.machine = self.make_machine()
         self.applied = 0
-        # Leader, volatile: its ballot, who promised it, and the proposals under way with who has accepted them
+        # Leader (volatile): its ballot, the promises for it, and the pending proposals with their acceptors
         self.role = FOLLOWING
         self.ballot = 0
-        self.heard = 0
+        self.highest_seen = 0
         self.promises: dict[str, tuple[Pvalue, ...]] = {}
-        self.under_way: dict[int, tuple[Pvalue, set[str]]] = {}
+        self.pending: dict[int, tuple[Pvalue, set[str]]] = {}
         self.asked: set[tuple[str, int]] = set()
         self._effects: list[Effect] = []
 
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """A node remembers what is in stable storage (2.5): its acceptor's state, decisions, and a checkpoint."""
+        """Restores the acceptor's state, the decisions and a checkpoint from stable storage (2.5)."""
         self._effects = []
         self.decided = list(stable.log)
         self.promised = stable.cells.get("promised", 0)
@@ -77,7 +77,7 @@ class MultiPaxosNode:
                 self.accepted[pvalue.slot] = pvalue
         if "checkpoint" in stable.cells:
             self.applied, contents = stable.cells["checkpoint"]
-            self.machine.take_over(contents)
+            self.machine.restore(contents)
         state = {"smr.index": self.applied, "smr.state": self.machine.digest}
         fields = {"paxos.acceptors": list(self.members), "paxos.promised": self.promised, **state}
         self._effects.append(Note(fields, "smr.restart" if stable.cells else "smr.init"))
@@ -88,16 +88,16 @@ class MultiPaxosNode:
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message from a node or from a client."""
+        """Handles a message from a node or a client."""
         self._effects = []
         getattr(self, _HANDLERS[type(message)])(sender, message)
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """No leader was heard of for too long, or it is time for a leader's heartbeat."""
+        """Handles an election timeout, or sends a leader's heartbeat."""
         self._effects = []
         if name == "heartbeat":
-            self._beat()
+            self._send_heartbeat()
         else:
             self._start_ballot()
         return self._effects
@@ -105,16 +105,16 @@ class MultiPaxosNode:
     # Phase 1: becoming leader (3)
 
     def _await_leader(self) -> None:
-        self._effects.append(SetTimer("election", self.random.randint(*PATIENCE)))
+        self._effects.append(SetTimer("election", self.random.randint(*ELECTION_TIMEOUT)))
 
     def _start_ballot(self) -> None:
-        """Phase 1(a), for every slot of which the node does not know the decision, and for all after them (3).
+        """Phase 1(a), for every slot whose decision the node does not know, and all later ones (3).
 
-        Its own acceptor promises first: a number that is tried is thereby on stable storage, and never tried again.
+        Its own acceptor promises first. That puts the ballot on stable storage, so it is never reused.
         """
         n = len(self.members)
-        self.role, self.under_way = PREPARING, {}
-        self.ballot = self.promised = (max(self.promised, self.heard) // n + 1) * n + self.place
+        self.role, self.pending = PREPARING, {}
+        self.ballot = self.promised = (max(self.promised, self.highest_seen) // n + 1) * n + self.rank
         self.promises = {self.name: tuple(self.accepted.values())}
         self._effects.append(Persist({"promised": self.promised}))
         self._effects.append(Note({"paxos.ballot": self.ballot, "paxos.promised": self.promised}, "paxos.start_ballot"))
@@ -123,7 +123,7 @@ class MultiPaxosNode:
         self._count_promises()
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Phase 1(b): one promise for all slots, with what was accepted where the outcome is open (2.2, 3)."""
+        """Phase 1(b): one promise for all slots, with what was accepted in the undecided ones (2.2, 3)."""
         if message.ballot <= self.promised:
             if message.ballot < self.promised:
                 self._send(sender, Refusal(message.ballot, self.promised))
@@ -145,7 +145,7 @@ class MultiPaxosNode:
         self._apply()
 
     def _count_promises(self) -> None:
-        """With promises from a majority, the node leads: it completes what was begun, and fills the gaps (3)."""
+        """With promises from a majority, becomes leader, completes the reported proposals and fills the gaps (3)."""
         if len(self.promises) < self._quorum():
             return
         self.role = LEADING
@@ -160,7 +160,7 @@ class MultiPaxosNode:
                 self._submit(slot, None)
 
     def _reported(self) -> dict[int, Pvalue]:
-        """PMMC's pmax: in each slot the proposal with the highest ballot of those reported (2.2, P2c)."""
+        """PMMC's pmax: the reported proposal with the highest ballot in each slot (2.2, P2c)."""
         highest: dict[int, Pvalue] = {}
         for accepted in self.promises.values():
             for pvalue in accepted:
@@ -171,8 +171,8 @@ class MultiPaxosNode:
         return highest
 
     def _last_slot(self, reported: dict[int, Pvalue]) -> int:
-        """The last slot in which something may have been chosen; the next command goes behind it."""
-        return max(len(self.decided), *reported, *self.ahead, *self.under_way, 0)
+        """The last slot in which something may have been chosen. The next command goes after it."""
+        return max(len(self.decided), *reported, *self.ahead, *self.pending, 0)
 
     def _quorum(self) -> int:
         """A majority of the acceptors (2.2)."""
@@ -181,7 +181,7 @@ class MultiPaxosNode:
     # Phase 2: commands (3)
 
     def _on_request(self, client: str, message: ClientRequest) -> None:
-        """A client's request; whoever does not lead names the owner of the highest ballot that it knows."""
+        """Handles a client's request. A non-leader redirects it to the owner of the highest ballot that it knows."""
         command = message.command
         if self.role != LEADING:
             owner = self.members[self.promised % len(self.members)]
@@ -189,23 +189,23 @@ class MultiPaxosNode:
             self._reply(client, ClientResponse(command.number, "redirect", leader=leader))
             return
         known = self.machine.store.known(command)
-        if known is not None:  # executed already: the answer was lost
+        if known is not None:  # already executed, so the response was lost
             self._reply(client, ClientResponse(command.number, "ok" if known.ok else "fail", known.value))
             return
-        # Sent again while under way, it takes a second slot; sessions make that harmless (PMMC: perform)
+        # A retry of a pending request takes a second slot, which sessions make harmless (PMMC: perform).
         self.asked.add((command.client, command.number))
         self._submit(self._last_slot({}) + 1, command)
 
     def _submit(self, slot: int, command: Command | None) -> None:
-        """Puts a command of a client, or the no-op that fills a gap (3), forward for a slot."""
+        """Submits a client's command, or the no-op that fills a gap (3), for a slot."""
         fields = {"paxos.instance": slot, "paxos.value": digest_of(command)}
         self._effects.append(Note(fields, "paxos.submit"))
         self._propose(slot, command)
 
     def _propose(self, slot: int, command: Command | None) -> None:
-        """Phase 2(a). The leader's own acceptor accepts at once: had it promised more, the node would not lead."""
+        """Phase 2(a). Its own acceptor accepts at once, since with a higher promise the node would not be leader."""
         pvalue = Pvalue(self.ballot, slot, command)
-        self.under_way[slot] = (pvalue, {self.name})
+        self.pending[slot] = (pvalue, {self.name})
         self._accept(pvalue)
         self._effects.append(Note({**proposal_fields(pvalue), **_acceptance(pvalue)}, "paxos.accepted"))
         self._send_all(Accept(pvalue))
@@ -230,31 +230,31 @@ class MultiPaxosNode:
 
     def _on_accepted(self, sender: str, message: Accepted) -> None:
         slot = message.pvalue.slot
-        if slot in self.under_way and self.under_way[slot][0] == message.pvalue:
-            self.under_way[slot][1].add(sender)
+        if slot in self.pending and self.pending[slot][0] == message.pvalue:
+            self.pending[slot][1].add(sender)
             self._count_acceptances(slot)
 
     def _count_acceptances(self, slot: int) -> None:
         """A command that a majority has accepted is chosen: the leader learns it and tells the others (2.3)."""
-        pvalue, acceptors = self.under_way[slot]
-        if len(acceptors) >= self._copies_needed():
+        pvalue, acceptors = self.pending[slot]
+        if len(acceptors) >= self._replicas_needed():
             self._learn(slot, pvalue.command)
             self._send_all(Chosen(slot, pvalue.command))
             self._apply()
 
-    def _copies_needed(self) -> int:
-        """How many acceptors choose a command (2.2)."""
+    def _replicas_needed(self) -> int:
+        """How many acceptors it takes to choose a command (2.2)."""
         return self._quorum()
 
-    # The leader's life
+    # Heartbeats and preemption
 
-    def _beat(self) -> None:
-        """Shows that the leader is there, and repeats accept requests that were not answered."""
+    def _send_heartbeat(self) -> None:
+        """Sends a heartbeat, and repeats unanswered accept requests."""
         if self.role != LEADING:
             return
         self._effects.append(SetTimer("heartbeat", HEARTBEAT))
         self._send_all(Heartbeat(self.ballot, len(self.decided)))
-        for pvalue, acceptors in self.under_way.values():
+        for pvalue, acceptors in self.pending.values():
             for other in self.others:
                 if other not in acceptors:
                     self._send(other, Accept(pvalue))
@@ -268,23 +268,23 @@ class MultiPaxosNode:
             self._send(sender, CatchUp(len(self.decided) + 1))
 
     def _follow(self) -> None:
-        """Somebody else leads, or is about to: waits for what he does."""
+        """Follows another node that is leader or about to be."""
         if self.role == LEADING:
             self._effects.append(CancelTimer("heartbeat"))
-        self.role, self.under_way = FOLLOWING, {}
+        self.role, self.pending = FOLLOWING, {}
         self._await_leader()
 
     def _on_refusal(self, sender: str, message: Refusal) -> None:
-        """Preempted (PMMC): another ballot is higher. A later attempt will be above it."""
-        self.heard = max(self.heard, message.promised)
+        """Handles preemption by a higher ballot (PMMC). The next attempt will exceed it."""
+        self.highest_seen = max(self.highest_seen, message.promised)
         if self.role != FOLLOWING and message.ballot == self.ballot:
             self._follow()
 
     # Replica: learning and applying
 
     def _learn(self, slot: int, command: Command | None) -> None:
-        """The command is chosen for the slot. Decisions without a gap before them are made stable."""
-        self.under_way.pop(slot, None)
+        """Learns a slot's command, and persists the gap-free prefix of decisions."""
+        self.pending.pop(slot, None)
         if slot <= len(self.decided) or slot in self.ahead:
             return
         self._effects.append(Note({"paxos.instance": slot, "paxos.value": digest_of(command)}, "paxos.learn"))
@@ -308,7 +308,7 @@ class MultiPaxosNode:
 
     def _missed(self, first: int) -> tuple[Command | None, ...]:
         """The decisions from a slot on."""
-        return tuple(self.decided[first - 1 : first - 1 + MOST_MISSED])
+        return tuple(self.decided[first - 1 : first - 1 + MAX_MISSED])
 
     def _on_missed(self, sender: str, message: Missed) -> None:
         for slot, command in enumerate(message.commands, message.first):
@@ -316,7 +316,7 @@ class MultiPaxosNode:
         self._apply()
 
     def _recover(self) -> None:
-        """After a restart: applies what was decided and is not in the checkpoint."""
+        """After a restart, applies the decisions that the checkpoint does not include."""
         self._apply()
 
     def make_machine(self) -> Machine:
@@ -324,13 +324,13 @@ class MultiPaxosNode:
         return Machine()
 
     def _apply(self) -> None:
-        """Executes decisions in the order of their slots, none before all earlier ones (3; PMMC: perform)."""
+        """Executes the decisions in slot order, stopping at a gap (3; PMMC: perform)."""
         while self.applied < len(self.decided):
             self.applied += 1
             self._execute(self.applied, self.decided[self.applied - 1])
 
     def _execute(self, index: int, command: Command | None) -> None:
-        """Applies the command of a slot. Whoever was asked for it answers."""
+        """Applies a slot's command. The node that got the request responds to the client."""
         executed, result = self.machine.apply(command)
         fields = {"smr.index": index, "smr.command": digest_of(command), "smr.state": self.machine.digest}
         if command is not None:

@@ -1,4 +1,4 @@
-"""Multi-Paxos as tracekit offers it."""
+"""The design of Multi-Paxos: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

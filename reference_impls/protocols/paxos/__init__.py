@@ -1,15 +1,15 @@
-"""Paxos for single values, after Lamport, "Paxos Made Simple" (2001): many independent instances side by side.
+"""Single-decree Paxos, after Lamport, "Paxos Made Simple" (2001), with many independent instances.
 
-To be read beside the paper: comments give its sections. Every node is proposer, acceptor and learner at once (2.5).
+Numbers in comments refer to the paper's sections. Every node is proposer, acceptor and learner at once (2.5).
 
-What the paper has and this leaves out:
+Differences from the paper:
 
-* Section 2.4, a distinguished proposer: here every node proposes what its clients ask for, and proposers that stand in
-  each other's way wait for a random time before the next ballot. Safety does not depend on it, progress does.
-* Section 2.3, acceptors that inform every learner: here they inform the proposer, which learns first and tells the
-  others (the distinguished learner of that section). Who misses the news learns by proposing, as the section says.
-* Section 3, the replicated machine: that is `multi_paxos`.
+* There is no distinguished proposer (2.4). Every node proposes what its clients ask for, and competing proposers back
+  off for a random time. This affects progress, but not safety.
+* Acceptors do not inform every learner (2.3). They inform the proposer, which acts as the distinguished learner and
+  tells the others. A node that misses the news learns the value by proposing, as that section describes.
+* The replicated state machine of section 3 is in `multi_paxos`.
 
-What an acceptor has promised and accepted, and the highest ballot that a proposer has tried, are on stable storage
-before anything is sent (2.5). What was learned is not: it can be learned again.
+An acceptor's promise and accepted proposal, and a proposer's highest ballot, are persisted before anything is sent
+(2.5). Learned values are not persisted, because they can be learned again.
 """

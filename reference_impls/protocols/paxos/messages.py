@@ -1,4 +1,4 @@
-"""The messages of the two phases (2.2), of learning (2.3), and of clients; and the fields that their rows carry."""
+"""The messages of the two phases (2.2), of learning (2.3) and of clients, with the fields of their rows."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, ClassVar, NamedTuple
 
 
 class Proposal(NamedTuple):
-    """A proposal: its number, which no other one has, and its value (2.2)."""
+    """A proposal: its unique number and its value (2.2)."""
 
     ballot: int
     value: str
@@ -23,21 +23,21 @@ class _Message:
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return self.EVENT
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"paxos.instance": self.instance, **self.content()}
 
     def content(self) -> Mapping[str, Any]:
-        """What they carry beside the instance."""
+        """The fields other than the instance."""
         return {}
 
 
 @dataclass(frozen=True, slots=True)
 class Submit(_Message):
-    """A client puts a value forward."""
+    """A client submits a value."""
 
     EVENT = "paxos.submit"
     value: str
@@ -48,7 +48,7 @@ class Submit(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Answer(_Message):
-    """What was chosen, for a client that had put a value forward."""
+    """Tells a client that submitted a value which value was chosen."""
 
     EVENT = "paxos.answer"
     value: str
@@ -96,7 +96,7 @@ class Accept(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Accepted(_Message):
-    """Phase 2(b): the acceptor tells the proposer, who is the learner that tells the others (2.3)."""
+    """Phase 2(b): the acceptor tells the proposer, which is the distinguished learner (2.3)."""
 
     EVENT = "paxos.accepted"
     proposal: Proposal
@@ -107,7 +107,7 @@ class Accepted(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Refusal(_Message):
-    """The acceptor ignores a request and says so, which helps progress and is not needed for safety (2.2)."""
+    """The acceptor says that it ignores a request. This helps progress and is not needed for safety (2.2)."""
 
     EVENT = "paxos.refusal"
     ballot: int
@@ -119,7 +119,7 @@ class Refusal(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Chosen(_Message):
-    """The news that a value is chosen (2.3)."""
+    """Announces that a value is chosen (2.3)."""
 
     EVENT = "paxos.chosen"
     value: str

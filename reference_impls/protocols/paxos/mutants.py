@@ -1,4 +1,4 @@
-"""Paxos with one rule broken each. The bug is never forced; faults only bring its opportunity about."""
+"""Mutants of Paxos, each with one rule broken. Faults give a bug the chance to show, but never force it."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ class IgnoreAccepted(PaxosNode):
     """Proposes its own value whatever the acceptors report."""
 
     def _choose(self, attempt: Attempt) -> str:
-        return attempt.wish
+        return attempt.own_value
 
 
 class ForgetPromise(PaxosNode):
-    """Makes what it accepts stable and not what it promises."""
+    """Persists what it accepts, but not what it promises."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         effects = super().on_start(stable)
@@ -30,7 +30,7 @@ class ForgetPromise(PaxosNode):
 
 
 class ReuseBallot(PaxosNode):
-    """Counts its ballots in memory: after a restart it begins with the first one again."""
+    """Keeps its ballot counter in memory, so it starts over after a restart."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         effects = super().on_start(stable)
@@ -39,29 +39,29 @@ class ReuseBallot(PaxosNode):
 
     def _next_ballot(self, instance: int) -> int:
         n = len(self.members)
-        highest = max(self.tried.get(instance, 0), self.heard.get(instance, 0))
-        return (highest // n + 1) * n + self.place
+        highest = max(self.tried.get(instance, 0), self.highest_seen.get(instance, 0))
+        return (highest // n + 1) * n + self.rank
 
 
 class SmallQuorum(PaxosNode):
-    """Takes one promise too few for a majority."""
+    """Proceeds with one promise fewer than a majority."""
 
     def _quorum(self) -> int:
         return max(1, super()._quorum() - 1)
 
-    def _copies_needed(self) -> int:
+    def _replicas_needed(self) -> int:
         return super()._quorum()
 
 
 class LearnFromOne(PaxosNode):
-    """Takes a value for chosen when one acceptor has accepted it: its own."""
+    """Considers a value chosen once its own acceptor has accepted it."""
 
-    def _copies_needed(self) -> int:
+    def _replicas_needed(self) -> int:
         return 1
 
 
 class AcceptAnything(PaxosNode):
-    """Accepts whatever it is asked to, though it may have promised not to."""
+    """Accepts every proposal, even one that it has promised to reject."""
 
     def _may_accept(self, ballot: int, promised: int) -> bool:
         return True
@@ -71,14 +71,14 @@ class SharedNumbers(PaxosNode):
     """All proposers choose from one set of numbers: 1, 2, 3, ..."""
 
     def _next_ballot(self, instance: int) -> int:
-        return max(self.tried.get(instance, 0), self.promised.get(instance, 0), self.heard.get(instance, 0)) + 1
+        return max(self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0)) + 1
 
     def _may_promise(self, ballot: int, promised: int) -> bool:
         return ballot >= promised  # two proposers' requests look alike
 
 
 class InventValue(PaxosNode):
-    """Completes what a client asked for, which nobody put forward."""
+    """Sometimes alters a client's value into one that nobody submitted."""
 
     def _choose(self, attempt: Attempt) -> str:
         free = not any(attempt.promises.values())
@@ -90,7 +90,7 @@ RESTARTS = (
     Ambush("paxos.start_ballot", chance=0.2, down_ns=2 * MILLISECOND, times=40),
     Ambush("paxos.prepare", chance=0.05, down_ns=2 * MILLISECOND, times=40),
 )
-"""Nodes crash just after they began a ballot or made a promise, and are back at once."""
+"""Nodes crash right after starting a ballot or making a promise, and restart immediately."""
 
 BUGS = by_name(
     Bug(
@@ -145,4 +145,4 @@ BUGS = by_name(
         InventValue,
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -22,30 +22,30 @@ from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, 
 from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
-PATIENCE = (60 * MILLISECOND, 120 * MILLISECOND)
-"""How long a proposer waits for answers before it tries a higher ballot."""
+BALLOT_TIMEOUT = (60 * MILLISECOND, 120 * MILLISECOND)
+"""How long a proposer waits for responses before it tries a higher ballot."""
 BACK_OFF = (5 * MILLISECOND, 40 * MILLISECOND)
-"""How long it waits once it was refused: random, so that two proposers do not refuse each other for ever (2.4)."""
+"""How long it waits after a refusal. It is random, so that two proposers do not livelock (2.4)."""
 
 STABLE = ("tried", "promised", "accepted")
-"""What is on stable storage, a cell for each instance (2.5)."""
+"""The state on stable storage, with one cell per instance (2.5)."""
 
 
 @dataclass
 class Attempt:
-    """What a proposer does for one instance until it learns what is chosen.
+    """A proposer's state for one instance, until it learns the chosen value.
 
     Attributes
     ----------
-    wish: the value that it proposes where it is free to.
-    clients: who waits for the outcome.
-    ballot: the one under way.
-    promises: phase 1: the acceptors that have promised, each with what it had accepted.
-    proposal: phase 2: what was proposed; None during phase 1.
-    acceptors: phase 2: who has accepted it.
+    own_value: the value that it proposes if it is free to choose.
+    clients: the clients that wait for the outcome.
+    ballot: the current ballot.
+    promises: in phase 1, the acceptors that have promised, each with what it had accepted.
+    proposal: the proposal of phase 2, or None during phase 1.
+    acceptors: in phase 2, the acceptors that have accepted it.
     """
 
-    wish: str
+    own_value: str
     clients: list[str] = field(default_factory=list)
     ballot: int = 0
     promises: dict[str, Proposal | None] = field(default_factory=dict)
@@ -54,21 +54,21 @@ class Attempt:
 
 
 class PaxosNode:
-    """One node. A handler first makes stable what it is about to promise, then records it, and only then sends it."""
+    """One node. A handler first persists what it is about to promise, then records it, and only then sends it."""
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         self.name = name
         self.members = members
         self.others = [member for member in members if member != name]
-        self.place = members.index(name)
+        self.rank = members.index(name)
         self.random = random
-        # Stable: of the proposer, the highest ballot tried; of the acceptor, what it has promised and accepted (2.5)
+        # Stable: the proposer's highest ballot, and what the acceptor has promised and accepted (2.5)
         self.tried: dict[int, int] = {}
         self.promised: dict[int, int] = {}
         self.accepted: dict[int, Proposal] = {}
-        # Volatile: what a proposer is about, the highest ballot it has heard of, and what a learner knows
+        # Volatile: the proposer's attempts, the highest ballot that it has seen, and the learned values
         self.attempts: dict[int, Attempt] = {}
-        self.heard: dict[int, int] = {}
+        self.highest_seen: dict[int, int] = {}
         self.learned: dict[int, str] = {}
         self._effects: list[Effect] = []
 
@@ -87,13 +87,13 @@ class PaxosNode:
         return [Note(fields, "paxos.init" if first else "paxos.restart"), Persist({"started": True})]
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A value from a client, or a message of another node."""
+        """Handles a client's value, or a message from another node."""
         self._effects = []
         getattr(self, _HANDLERS[type(message)])(sender, message)
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A ballot has come to nothing: the next one."""
+        """Starts the next ballot, because the previous one has failed."""
         self._effects = []
         self._start_ballot(int(name))
         return self._effects
@@ -101,16 +101,16 @@ class PaxosNode:
     # Proposer (2.2)
 
     def _on_submit(self, client: str, message: Submit) -> None:
-        """A client wants a value chosen. If one is known to be, it is the answer."""
+        """Handles a client's value. If the chosen value is already known, responds with that."""
         instance = message.instance
         if instance in self.learned:
             self._effects.append(Reply(client, Answer(instance, self.learned[instance])))
             return
-        under_way = instance in self.attempts
+        in_progress = instance in self.attempts
         attempt = self.attempts.setdefault(instance, Attempt(message.value))
         if client not in attempt.clients:
             attempt.clients.append(client)
-        if not under_way:
+        if not in_progress:
             self._start_ballot(instance)
 
     def _start_ballot(self, instance: int) -> None:
@@ -120,20 +120,20 @@ class PaxosNode:
         attempt.promises, attempt.proposal, attempt.acceptors = {}, None, set()
         self.tried[instance] = self.promised[instance] = ballot
         attempt.promises[self.name] = self.accepted.get(instance)
-        self._make_stable(instance, "tried", "promised")
+        self._persist(instance, "tried", "promised")
         fields = {"paxos.instance": instance, "paxos.ballot": ballot, "paxos.promised": ballot}
         self._effects.append(Note(fields, "paxos.start_ballot"))
         self._effects += [Send(other, Prepare(instance, ballot)) for other in self.others]
-        self._effects.append(SetTimer(str(instance), self.random.randint(*PATIENCE)))
+        self._effects.append(SetTimer(str(instance), self.random.randint(*BALLOT_TIMEOUT)))
         self._count_promises(instance)
 
     def _next_ballot(self, instance: int) -> int:
-        """Proposers choose from disjoint sets of numbers, and each a higher one than any it has tried (2.5)."""
+        """Proposers use disjoint sets of numbers, and each number exceeds any that the proposer has tried (2.5)."""
         n = len(self.members)
         highest = max(
-            self.tried.get(instance, 0), self.promised.get(instance, 0), self.heard.get(instance, 0)
+            self.tried.get(instance, 0), self.promised.get(instance, 0), self.highest_seen.get(instance, 0)
         )  # fmt: skip
-        return (highest // n + 1) * n + self.place
+        return (highest // n + 1) * n + self.rank
 
     def _on_promise(self, sender: str, message: Promise) -> None:
         attempt = self.attempts.get(message.instance)
@@ -142,9 +142,9 @@ class PaxosNode:
             self._count_promises(message.instance)
 
     def _count_promises(self, instance: int) -> None:
-        """Phase 2(a): with promises from a majority of acceptors, proposes a value; its own acceptor accepts at once.
+        """Phase 2(a): proposes a value once a majority has promised. Its own acceptor accepts immediately.
 
-        A proposer whose own acceptor has promised a higher ballot since had better abandon its own (2.2).
+        If its own acceptor has since promised a higher ballot, the proposer abandons this one (2.2).
         """
         attempt = self.attempts[instance]
         if len(attempt.promises) < self._quorum() or self.promised[instance] > attempt.ballot:
@@ -160,16 +160,16 @@ class PaxosNode:
     def _choose(self, attempt: Attempt) -> str:
         """P2c: the value of the highest-numbered proposal among the responses, or any if they report none (2.2)."""
         reported = [last for last in attempt.promises.values() if last is not None]
-        return max(reported).value if reported else attempt.wish
+        return max(reported).value if reported else attempt.own_value
 
     def _quorum(self) -> int:
-        """A majority of the acceptors: any two of them have a member in common (2.2)."""
+        """The size of a majority of the acceptors. Any two majorities intersect (2.2)."""
         return len(self.members) // 2 + 1
 
     def _on_refusal(self, sender: str, message: Refusal) -> None:
-        """Another proposer has begun a higher ballot: the proposer had better abandon its own (2.2)."""
+        """Backs off, because another proposer has started a higher ballot (2.2)."""
         instance = message.instance
-        self.heard[instance] = max(self.heard.get(instance, 0), message.promised)
+        self.highest_seen[instance] = max(self.highest_seen.get(instance, 0), message.promised)
         attempt = self.attempts.get(instance)
         if attempt is not None and attempt.ballot == message.ballot:
             self._effects.append(SetTimer(str(instance), self.random.randint(*BACK_OFF)))
@@ -182,7 +182,7 @@ class PaxosNode:
         promised = self.promised.get(instance, 0)
         if self._may_promise(ballot, promised):
             self.promised[instance] = ballot
-            self._make_stable(instance, "promised")
+            self._persist(instance, "promised")
             self._effects.append(Note({"paxos.promised": ballot}))
             self._effects.append(Send(sender, Promise(instance, ballot, self.accepted.get(instance))))
         elif ballot < promised:
@@ -208,10 +208,10 @@ class PaxosNode:
         return ballot >= promised
 
     def _accept(self, instance: int, proposal: Proposal) -> None:
-        """Accepts a proposal. What is accepted is promised as well, so that the number of promises never falls."""
+        """Accepts a proposal. This also promises its ballot, so the promised number never decreases."""
         self.promised[instance] = proposal.ballot
         self.accepted[instance] = proposal
-        self._make_stable(instance, "promised", "accepted")
+        self._persist(instance, "promised", "accepted")
 
     def _acceptance(self, instance: int) -> dict[str, Any]:
         ballot, value = self.accepted[instance]
@@ -226,16 +226,16 @@ class PaxosNode:
             self._count_acceptances(message.instance)
 
     def _count_acceptances(self, instance: int) -> None:
-        """A proposal that a majority of acceptors has accepted is chosen; the others hear of it (2.3)."""
+        """A proposal that a majority has accepted is chosen. Learns it and tells the others (2.3)."""
         attempt = self.attempts[instance]
-        if attempt.proposal is None or len(attempt.acceptors) < self._copies_needed():
+        if attempt.proposal is None or len(attempt.acceptors) < self._replicas_needed():
             return
         value = attempt.proposal.value
         self._learn(instance, value)
         self._effects += [Send(other, Chosen(instance, value)) for other in self.others]
 
-    def _copies_needed(self) -> int:
-        """How many acceptors choose a value (2.2)."""
+    def _replicas_needed(self) -> int:
+        """How many acceptors it takes to choose a value (2.2)."""
         return self._quorum()
 
     def _on_chosen(self, sender: str, message: Chosen) -> None:
@@ -243,7 +243,7 @@ class PaxosNode:
             self._learn(message.instance, message.value)
 
     def _learn(self, instance: int, value: str) -> None:
-        """The value is chosen: what the proposer still wanted is settled, and its clients are answered."""
+        """Learns the chosen value, ends the proposer's attempt, and responds to its clients."""
         self.learned[instance] = value
         self._effects.append(Note({"paxos.instance": instance, "paxos.value": value}, "paxos.learn"))
         attempt = self.attempts.pop(instance, None)
@@ -251,7 +251,7 @@ class PaxosNode:
             self._effects.append(CancelTimer(str(instance)))
             self._effects += [Reply(client, Answer(instance, value)) for client in attempt.clients]
 
-    def _make_stable(self, instance: int, *what: str) -> None:
+    def _persist(self, instance: int, *what: str) -> None:
         """Writes what changed to stable storage, before the response to it is sent (2.5)."""
         self._effects.append(Persist({f"{name} {instance}": getattr(self, name)[instance] for name in what}))
 

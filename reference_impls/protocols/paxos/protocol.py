@@ -1,4 +1,4 @@
-"""Single-decree Paxos as tracekit offers it."""
+"""The design of single-decree Paxos: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

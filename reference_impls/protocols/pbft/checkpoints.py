@@ -1,4 +1,4 @@
-"""Garbage collection (4.3): checkpoints, their proofs, and what can be forgotten then."""
+"""Garbage collection (4.3): checkpoints, their proofs, and the messages that they make obsolete."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from reference_impls.runtime.effects import Note, Persist
 
 
 class Checkpoints(Replica):
-    """A replica as far as it takes checkpoints and makes them stable."""
+    """The part of a replica that takes checkpoints and makes them stable."""
 
     def _take_checkpoint(self) -> None:
-        """Tells all others the digest of the state (4.3)."""
+        """Takes a checkpoint, and sends the digest of its state to all others (4.3)."""
         sequence, state = self.executed, self.machine.digest
         self.states[sequence] = self.machine.contents()
         self._send_all(Checkpoint(sequence, state))
@@ -23,21 +23,21 @@ class Checkpoints(Replica):
             self._collect(sender, message)
 
     def _collect(self, signer: str, message: Checkpoint) -> None:
-        """Checkpoint messages of a quorum, for one state, are the proof that it is correct (4.3)."""
+        """Collects checkpoint messages. A quorum of them for one state proves it correct (4.3)."""
         sequence, state = message.sequence, message.state
         self.checkpoints.setdefault((sequence, state), []).append(signer)
-        signers = self._different(self.checkpoints[sequence, state])
+        signers = self._distinct(self.checkpoints[sequence, state])
         if len(signers) >= self._proof_needed():
             self._prove(Stable(sequence, state, signers))
 
     def _proof_needed(self) -> int:
-        """Of how many replicas a proof has messages (4.3)."""
+        """How many replicas must have signed a proof (4.3)."""
         return self._quorum()
 
     def _prove(self, proof: Stable) -> None:
-        """The checkpoint is stable: all messages up to it are discarded, and the water marks rise (4.3)."""
+        """Makes a checkpoint stable: discards all messages up to it, and raises the water marks (4.3)."""
         last = proof.sequence
-        if last not in self.states:  # the replica is behind, and has to get the state from another one
+        if last not in self.states:  # the replica is behind, and needs the state from another one
             self.ahead = max(self.ahead, last)
         if last not in self.states or last <= self.stable.sequence:
             return
@@ -57,10 +57,10 @@ class Checkpoints(Replica):
         self.requests = {d: request for d, request in self.requests.items() if d in used or d in self.waiting}
 
     def _on_state(self, sender: str, message: State) -> None:
-        """Another replica's stable checkpoint: the proof makes it as good as one's own (4.3, end of 4.4)."""
+        """Installs another replica's stable checkpoint, if its proof is valid (4.3, end of 4.4)."""
         proof, machine = message.stable, Machine()
-        machine.take_over(message.contents)
-        proven = len(self._different(proof.signers)) >= self._proof_needed() and machine.digest == proof.state
+        machine.restore(message.contents)
+        proven = len(self._distinct(proof.signers)) >= self._proof_needed() and machine.digest == proof.state
         if not proven or proof.sequence <= self.executed:
             return
         self.machine, self.executed = machine, proof.sequence

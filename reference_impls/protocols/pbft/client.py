@@ -1,4 +1,4 @@
-"""The client's side of 4.1: it believes what f + 1 replicas say, since one of them is correct."""
+"""The client's side of 4.1. It accepts a result from f + 1 replicas, because at least one of them is correct."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ class PbftClient(KvClient):
 
     Attributes
     ----------
-    replies: to the request under way, the last of each replica.
-    view: that of the last reply believed; its primary is asked first.
+    replies: each replica's latest reply to the pending request.
+    view: the view of the last accepted result. Its primary is asked first.
     """
 
     def __init__(self, *arguments: Any) -> None:
@@ -40,7 +40,7 @@ class PbftClient(KvClient):
         return self._complete(command, message.status, message.value)
 
     def _ask(self, command: Command) -> Sequence[Effect]:
-        """The first time the primary; then, where no answer came soon enough, all replicas (4.1)."""
+        """Sends a request to the primary first, and to all replicas after a timeout (4.1)."""
         again, self.asked = self.asked == command.number, command.number
         to = self.servers if again else [self.servers[self.view % len(self.servers)]]
         return [*(Send(server, self.request(command)) for server in to), SetTimer("retry", RETRY)]

@@ -12,7 +12,7 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Proposal(NamedTuple):
-    """A request's digest at a sequence number in a view: v, n and d, in which messages of the three phases match."""
+    """A view, a sequence number and a request digest: the v, n and d on which messages of the three phases match."""
 
     view: int
     sequence: int
@@ -20,14 +20,14 @@ class Proposal(NamedTuple):
 
 
 class Prepared(NamedTuple):
-    """P_m: a pre-prepare with its matching prepares, by the backups that signed them (4.4)."""
+    """P_m: a pre-prepare, with the backups that signed matching prepares (4.4)."""
 
     proposal: Proposal
     backups: tuple[str, ...]
 
 
 class Stable(NamedTuple):
-    """A stable checkpoint: the digest of the state after a request, and who signed it in a checkpoint message (4.3)."""
+    """A stable checkpoint: the state digest after a request, and the signers of its checkpoint messages (4.3)."""
 
     sequence: int
     state: str
@@ -107,7 +107,7 @@ class Checkpoint(Named):
 
 @dataclass(frozen=True, slots=True)
 class ViewChange(Named):
-    """<VIEW-CHANGE, v + 1, n, C, P, i>: n and C: the stable checkpoint with its proof; P: what is prepared (4.4)."""
+    """<VIEW-CHANGE, v + 1, n, C, P, i>: the stable checkpoint n with its proof C, and the prepared set P (4.4)."""
 
     EVENT = "pbft.view_change"
     view: int
@@ -120,7 +120,7 @@ class ViewChange(Named):
 
 @dataclass(frozen=True, slots=True)
 class NewView(Named):
-    """<NEW-VIEW, v + 1, V, O>: V by signer; O gives every open sequence number its request (4.4)."""
+    """<NEW-VIEW, v + 1, V, O>: V is keyed by signer, and O assigns each open sequence number a request (4.4)."""
 
     EVENT = "pbft.new_view"
     view: int
@@ -141,12 +141,12 @@ class NewView(Named):
 
 @dataclass(frozen=True, slots=True)
 class Status(Named):
-    """What a replica has that does not get on (thesis, 5.2).
+    """The status of a replica that makes no progress (thesis, 5.2).
 
     Attributes
     ----------
     active: whether it has entered the view.
-    missing: digests of requests that it knows only by their digest.
+    missing: the digests for which it lacks the request.
     """
 
     EVENT = "pbft.status"
@@ -172,7 +172,7 @@ class State(Named):
 
 
 def prepared_fields(prepared: tuple[Prepared, ...] | list[Prepared]) -> dict[str, Any]:
-    """What is prepared, as the rows of view changes carry it."""
+    """The fields that record the prepared set in a view change."""
     proposals = [one.proposal for one in prepared]
     return {
         "pbft.prepared_views": [proposal.view for proposal in proposals],

@@ -1,4 +1,4 @@
-"""PBFT with one rule broken each. The bug is never forced; faults and Byzantine replicas only bring it about."""
+"""Mutants of PBFT, each with one rule broken. Faults and Byzantine replicas expose a bug, but never force it."""
 
 from __future__ import annotations
 
@@ -14,28 +14,28 @@ from tracekit.protocols import Mutant
 
 
 class SmallQuorum(PbftNode):
-    """Takes a quorum for one replica smaller than it is."""
+    """Uses quorums that are one replica too small."""
 
     def _quorum(self) -> int:
         return super()._quorum() - 1
 
 
 class CountTwice(PbftNode):
-    """Counts messages, and not who sent them."""
+    """Counts messages instead of distinct senders."""
 
-    def _different(self, signers: Iterable[str]) -> tuple[str, ...]:
+    def _distinct(self, signers: Iterable[str]) -> tuple[str, ...]:
         return tuple(signers)
 
 
 class TrustDigest(PbftNode):
-    """Believes the primary that the digest is that of the request."""
+    """Trusts the primary that the digest matches the request."""
 
     def _is_digest(self, digest: str, request: Request) -> bool:
         return True
 
 
 class TrustPrimary(PbftNode):
-    """Believes the primary that the client has asked for the operation."""
+    """Trusts the primary that the client requested the operation."""
 
     def _is_signed(self, request: Request) -> bool:
         return True
@@ -56,21 +56,21 @@ class ExecuteEarly(PbftNode):
 
 
 class DropPrepared(PbftNode):
-    """Begins a new view without the requests that were prepared in earlier ones."""
+    """Starts a new view without the requests that were prepared in earlier ones."""
 
     def _carried_over(self, view: int, messages: Iterable[ViewChange]) -> tuple[Proposal, ...]:
         return tuple(proposal._replace(digest=NO_OP) for proposal in super()._carried_over(view, messages))
 
 
 class StableAlone(PbftNode):
-    """Takes its own checkpoint for stable."""
+    """Considers its own checkpoint stable without a proof."""
 
     def _proof_needed(self) -> int:
         return 1
 
 
 PRIMARIES = Ambush("pbft.prepare", chance=0.02, down_ns=400 * MILLISECOND, times=6, fault="partition")
-"""Replicas are cut off while requests are prepared."""
+"""Replicas are partitioned while requests are being prepared."""
 
 BUGS = by_name(
     Bug(
@@ -121,4 +121,4 @@ BUGS = by_name(
         StableAlone,
     ),
 )  # fmt: skip
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

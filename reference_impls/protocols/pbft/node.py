@@ -1,4 +1,4 @@
-"""A node as a pure state machine: what reaches it, how long it waits, and what it sends again."""
+"""A node as a pure state machine: its inputs, its timers and its retransmissions."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ from reference_impls.runtime.effects import CancelTimer, Effect, Note, Persist, 
 from reference_impls.runtime.process import Stable
 
 MILLISECOND = 1_000_000
-PATIENCE = 150 * MILLISECOND
-"""How long a backup waits for a request to be executed before it suspects the primary; doubled each time (4.5.2)."""
-STATUS = 60 * MILLISECOND
-"""How long a replica that lacks something waits before it asks for it."""
+VIEW_CHANGE_TIMEOUT = 150 * MILLISECOND
+"""How long a backup waits for a request to execute before it suspects the primary. It doubles each time (4.5.2)."""
+STATUS_TIMEOUT = 60 * MILLISECOND
+"""How long a replica without progress waits before it sends its status."""
 
 
 class PbftNode(Views):
-    """One node. A handler first makes stable what it is about to say, then records it, and only then sends it."""
+    """One node. A handler first persists what it is about to send, then records it, and only then sends it."""
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
-        self.patience = PATIENCE
-        self._suspects: object = None  # what the timer of the view change runs for
-        self._stands: object = None  # where the replica stood when the other timer was set
+        self.timeout = VIEW_CHANGE_TIMEOUT
+        self._suspects: object = None  # what the view change timer is waiting for
+        self._last_progress: object = None  # the replica's progress when the status timer was set
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """A node goes on from its last stable checkpoint, with all that it has accepted and prepared since."""
+        """Resumes from the last stable checkpoint, with everything that it has accepted and prepared since."""
         self._effects = []
         cells = stable.cells
         if "view" in cells:
@@ -50,33 +50,33 @@ class PbftNode(Views):
             self._send_all(self._status())
         else:
             self._change_view(self.view)
-        self._go_on()
+        self._advance()
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message from a replica, or a request."""
+        """Handles a message from a replica, or a request."""
         self._effects = []
         getattr(self, _HANDLERS[type(message)])(sender, message)
-        self._go_on()
+        self._advance()
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A request, or a new view, takes too long (4.4); or the replica does not get on at all."""
+        """Suspects the primary if a request or a new view takes too long (4.4), or sends its status if it is stuck."""
         self._effects = []
         if name == "status":
-            if self._stands == self._standing():
+            if self._last_progress == self._progress():
                 self._send_all(self._status())
-            self._stands = None
+            self._last_progress = None
         else:
-            self.patience *= 2
+            self.timeout *= 2
             self._suspects = None
             self._effects.append(Note({"pbft.view": self.view + 1}, "pbft.suspect"))
             self._change_view(self.view + 1)
-        self._go_on()
+        self._advance()
         return self._effects
 
-    def _go_on(self) -> None:
-        """Does whatever the log now allows."""
+    def _advance(self) -> None:
+        """Takes every step that the log now allows."""
         self._join()
         self._begin_view()
         if self._leads():
@@ -85,14 +85,18 @@ class PbftNode(Views):
         self._commit_prepared()
         self._execute()
         if self.executed > before:
-            self.patience = PATIENCE
+            self.timeout = VIEW_CHANGE_TIMEOUT
             if self._leads():
                 self._propose()
         self._set_timers()
 
     def _set_timers(self) -> None:
-        """A backup that waits for a request suspects the primary in time; who wants a new view, and knows that a quorum
-        does, the next one (4.4, 4.5.2)."""
+        """Sets the view change timer and the status timer (4.4, 4.5.2).
+
+        A backup suspects the primary if a request waits too long. During a view change, it suspects the next primary
+        once a
+        quorum wants that view.
+        """
         suspects: object = None
         if not self.active:
             suspects = self.view if len(self.view_changes[self.view]) >= self._quorum() else None
@@ -100,11 +104,11 @@ class PbftNode(Views):
             suspects = (self.view, next(iter(self.waiting)))
         if suspects != self._suspects:
             self._suspects = suspects
-            timer = CancelTimer("suspect") if suspects is None else SetTimer("suspect", self.patience)
+            timer = CancelTimer("suspect") if suspects is None else SetTimer("suspect", self.timeout)
             self._effects.append(timer)
-        if self._stands is None and (not self.active or self.waiting or self.open or self.ahead > self.executed):
-            self._stands = self._standing()
-            self._effects.append(SetTimer("status", STATUS))
+        if self._last_progress is None and (not self.active or self.waiting or self.open or self.ahead > self.executed):
+            self._last_progress = self._progress()
+            self._effects.append(SetTimer("status", STATUS_TIMEOUT))
 
     # Recovery and retransmission (thesis, 5.2)
 
@@ -114,7 +118,7 @@ class PbftNode(Views):
         if "stable" in cells:
             self.stable, contents = cells["stable"]
             self.executed = self.stable.sequence
-            self.machine.take_over(contents)
+            self.machine.restore(contents)
             self.states = {self.executed: contents}
         entries = {cell: value for cell, value in cells.items() if " " in cell}
         prepared = [value for cell, value in entries.items() if cell.startswith("prepared ")]
@@ -133,7 +137,7 @@ class PbftNode(Views):
                 self.open.discard(sequence)
                 self.prepares[proposal], self.commits[proposal] = list(backups), [self.name]
 
-    def _standing(self) -> object:
+    def _progress(self) -> object:
         return self.view, self.active, self.executed
 
     def _status(self) -> Status:
@@ -141,7 +145,7 @@ class PbftNode(Views):
         return Status(self.view, self.active, self.executed, missing)
 
     def _on_status(self, sender: str, message: Status) -> None:
-        """Sends the other replica again what it lacks of what this one has said."""
+        """Retransmits those of its own messages that the other replica lacks."""
         if message.executed < self.stable.sequence:
             self._send(sender, State(self.stable, self.states[self.stable.sequence]))
         for sequence, state in self._own_checkpoints().items():

@@ -1,4 +1,4 @@
-"""The normal case: a client's request (4.1), and the three phases that order it among all others (4.2)."""
+"""The normal case: a client's request (4.1), and the three phases that order it (4.2)."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from reference_impls.workloads.kv_store import Command, Result
 
 
 class Ordering(Checkpoints):
-    """A replica as far as it orders and executes requests."""
+    """The part of a replica that orders and executes requests."""
 
     # The request (4.1)
 
     def _on_request(self, sender: str, message: Request) -> None:
-        """What is executed already is answered again; else the primary orders it, and a backup relays it (4.1)."""
+        """Resends the reply to an executed request. The primary orders a new one, and a backup relays it (4.1)."""
         command = message.command
         if not self._is_signed(message):
             return
@@ -31,23 +31,23 @@ class Ordering(Checkpoints):
         self._await(command.digest, message)
 
     def _is_signed(self, request: Request) -> bool:
-        """Nobody but the client can ask for an operation (4.1)."""
+        """Whether the client itself signed the request (4.1)."""
         return request.signer == request.command.client
 
     def _await(self, digest: str, request: Request) -> None:
-        """From now on the replica waits for the request to be executed, unless it was (4.4)."""
+        """Starts waiting for the request to be executed, unless it already has been (4.4)."""
         self.requests[digest] = request
         if request.command.number > self.machine.store.sessions.get(request.command.client, (0, None))[0]:
             self.waiting.setdefault(digest)
 
     def _reply(self, command: Command, result: Result) -> None:
-        answer = Reply(self.view, command.number, "ok" if result.ok else "fail", result.value)
-        self._effects.append(effects.Reply(command.client, answer))
+        reply = Reply(self.view, command.number, "ok" if result.ok else "fail", result.value)
+        self._effects.append(effects.Reply(command.client, reply))
 
     # Pre-prepare (4.2)
 
     def _propose(self) -> None:
-        """The primary gives each request that waits the next sequence number, up to the high water mark (4.2)."""
+        """The primary assigns each waiting request the next sequence number, up to the high water mark (4.2)."""
         ordered = {proposal.digest for proposal in self.accepted.values()}
         for digest in [digest for digest in self.waiting if digest not in ordered]:
             sequence = max(self.accepted, default=max(self.stable.sequence, self.executed)) + 1
@@ -58,7 +58,7 @@ class Ordering(Checkpoints):
             self._send_all(PrePrepare(proposal, self.requests[digest]))
 
     def _on_pre_prepare(self, sender: str, message: PrePrepare) -> None:
-        """A backup accepts what the primary of its view proposes, and says so to all (4.2)."""
+        """A backup accepts the proposal of its view's primary, and broadcasts a prepare (4.2)."""
         proposal, request = message.proposal, message.request
         if not (self.active and proposal.view == self.view and sender == self._primary(self.view) != self.name):
             return
@@ -76,7 +76,7 @@ class Ordering(Checkpoints):
         return digest == request.command.digest
 
     def _accept(self, proposal: Proposal) -> None:
-        """Into the log, which is stable before anybody hears of it."""
+        """Adds a proposal to the log, and persists it before anything is sent."""
         self.accepted[proposal.sequence] = proposal
         self.open.add(proposal.sequence)
         entry = (proposal, self.requests.get(proposal.digest))
@@ -89,7 +89,7 @@ class Ordering(Checkpoints):
         self._send_all(Prepare(proposal))
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Those of backups count; the primary's pre-prepare stands for its own (4.2)."""
+        """Counts the prepares of backups. The primary's pre-prepare serves as its prepare (4.2)."""
         proposal = message.proposal
         if proposal.view >= self.view and self._is_open(proposal.sequence) and sender != self._primary(proposal.view):
             self.prepares.setdefault(proposal, []).append(sender)
@@ -98,7 +98,7 @@ class Ordering(Checkpoints):
         """prepared(m, v, n, i): the request, a pre-prepare, and 2f matching prepares are in the log (4.2)."""
         for sequence in sorted(self.open):
             proposal = self.accepted[sequence]
-            backups = self._different(self.prepares.get(proposal, ()))
+            backups = self._distinct(self.prepares.get(proposal, ()))
             if len(backups) >= self._quorum() - 1 and self._has(proposal.digest):
                 self.open.discard(sequence)
                 self.prepared[sequence] = prepared = Prepared(proposal, backups)
@@ -107,7 +107,7 @@ class Ordering(Checkpoints):
                 self._send_all(Commit(proposal))
 
     def _has(self, digest: str) -> bool:
-        """Whether the request itself is known. The null request always is (4.4)."""
+        """Whether it has the request itself. It always has the null request (4.4)."""
         return digest == NO_OP or digest in self.requests
 
     # Commit (4.2)
@@ -122,7 +122,7 @@ class Ordering(Checkpoints):
         prepared = self.prepared.get(proposal.sequence)
         if prepared is None or prepared.proposal != proposal or not self._has(proposal.digest):
             return False
-        return len(self._different(self.commits.get(proposal, ()))) >= self._commits_needed()
+        return len(self._distinct(self.commits.get(proposal, ()))) >= self._commits_needed()
 
     def _commits_needed(self) -> int:
         """2f + 1 (4.2)."""
@@ -139,7 +139,7 @@ class Ordering(Checkpoints):
                 self._take_checkpoint()
 
     def _apply(self, proposal: Proposal, command: Command | None) -> None:
-        """Executes a request, but none a second time, and answers the client (4.2). The null request does nothing."""
+        """Executes a request at most once, and replies to the client (4.2). The null request does nothing."""
         executed, result = self.machine.apply(command)
         digest = digest_of(command)
         fields = {"pbft.view": proposal.view, "pbft.sequence": proposal.sequence, "pbft.digest": digest}

@@ -1,4 +1,4 @@
-"""PBFT as tracekit offers it."""
+"""The design of PBFT: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a replica keeps, who leads, how many are enough, and how it sends."""
+"""A replica's state, and the definitions of primary and quorum."""
 
 from __future__ import annotations
 
@@ -10,27 +10,28 @@ from reference_impls.protocols.pbft.messages import NewView, Prepared, Proposal,
 from reference_impls.runtime.effects import Effect, Message, Send
 
 CHECKPOINT = 10
-"""After so many requests a replica takes a checkpoint (4.3)."""
+"""A replica takes a checkpoint after this many requests (4.3)."""
 WINDOW = 2 * CHECKPOINT
-"""How many sequence numbers are open behind a stable checkpoint: from the low to the high water mark (4.2, 4.3)."""
+"""The distance from the low water mark, which is the stable checkpoint, to the high one (4.2, 4.3)."""
 
 
 class Replica:
-    """The state of a replica: that of the service, the message log, and the view (4.2).
+    """The state of a replica: the service state, the message log and the view (4.2).
 
     Attributes
     ----------
-    view, active: the view that the replica is in, or, where it is not active, the one that it wants to enter (4.4).
-    new_view: by which it has entered the view; None: not yet, or it is the first one.
+    view, active: the replica's view. If it is not active, this is the view that it wants to enter (4.4).
+    new_view: the message with which it entered the view. It is None in the first view and during a view change.
     accepted: the pre-prepares of this view, by sequence number.
-    prepares, commits: who sent one, in the order in which they came; the replica's own count as well.
-    open: sequence numbers accepted in this view that are not prepared yet.
-    prepared: by sequence number what was last prepared here, in whatever view.
-    checkpoints: who sent one, by sequence number and digest; stable: the last one that is proven.
-    states: the replica's own checkpoints, up from the stable one.
-    ahead: up to where others have proven checkpoints that the replica cannot reach by itself.
-    view_changes: by view and sender.
-    requests, waiting: requests by digest; those of them that are not executed, the oldest first.
+    prepares, commits: the senders of each, in order of arrival and including the replica itself.
+    open: the sequence numbers that are accepted in this view but not yet prepared.
+    prepared: the last proposal prepared here for each sequence number, in any view.
+    checkpoints: the senders of checkpoint messages, by sequence number and digest.
+    stable: the last proven checkpoint.
+    states: the replica's own checkpoints, from the stable one on.
+    ahead: the highest proven checkpoint that the replica cannot reach by itself.
+    view_changes: the view change messages, by view and sender.
+    requests, waiting: the requests by digest, and the digests of the unexecuted ones, oldest first.
     """
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
@@ -64,11 +65,11 @@ class Replica:
         return self.active and self._primary(self.view) == self.name
 
     def _quorum(self) -> int:
-        """2f + 1 of 3f + 1: any two quorums have f + 1 replicas in common, so one that is correct (4.2, 4.5.1)."""
+        """2f + 1 of 3f + 1. Any two quorums share f + 1 replicas, and so a correct one (4.2, 4.5.1)."""
         return (len(self.members) + self.f) // 2 + 1
 
-    def _different(self, signers: Iterable[str]) -> tuple[str, ...]:
-        """Messages count by the replicas that signed them, however often each came (4.2)."""
+    def _distinct(self, signers: Iterable[str]) -> tuple[str, ...]:
+        """The distinct signers. Duplicate messages count once (4.2)."""
         return tuple(dict.fromkeys(signers))
 
     def _is_open(self, sequence: int) -> bool:

@@ -1,4 +1,4 @@
-"""What Byzantine replicas do that know the protocol."""
+"""Byzantine strategies that are specific to PBFT. Their docstrings are shown to users."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from reference_impls.runtime.effects import Effect, Send
 
 
 class Primary(Strategy):
-    """Changes what it proposes as a primary.
+    """The base class of strategies that alter the primary's proposals.
 
     proposed: its requests by sequence number.
     """
@@ -31,15 +31,15 @@ class Primary(Strategy):
         return [Send(sent.to, self.propose(sent.to, message))]
 
     def propose(self, to: str, message: PrePrepare) -> PrePrepare:
-        """What it tells one backup."""
+        """The pre-prepare that it sends to one backup."""
         return message
 
     def before(self, message: PrePrepare) -> Request:
-        """The request before, which its client has signed as well; at first the same one."""
+        """The previous request, which is also validly signed. For the first request, that request itself."""
         return self.proposed.get(message.proposal.sequence - 1, message.request)
 
     def is_odd(self, name: str) -> bool:
-        """Half of the nodes."""
+        """Selects half of the nodes."""
         return self.members.index(name) % 2 == 1
 
 
@@ -48,16 +48,16 @@ class Equivocate(Primary):
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         if isinstance(sent.message, (Prepare, Commit)):
-            return []  # it votes as soon as it hears of a request
+            return []  # it votes as soon as it sees a request
         if not isinstance(sent.message, PrePrepare):
             return [sent]
         self.proposed[sent.message.proposal.sequence] = sent.message.request
         request = self.before(sent.message)
         other = PrePrepare(sent.message.proposal._replace(digest=request.command.digest), request)
-        # Half of the backups hear of the one request first, and half of the other
+        # Half of the backups get one request first, and half get the other.
         both = [other, sent.message] if self.is_odd(sent.to) else [sent.message, other]
-        told = [m for message in dict.fromkeys(both) for m in (message, Commit(message.proposal))]
-        return [Send(sent.to, message) for message in told]
+        messages = [m for message in dict.fromkeys(both) for m in (message, Commit(message.proposal))]
+        return [Send(sent.to, message) for message in messages]
 
     def hear(self, sender: str, message: Any) -> Sequence[Effect]:
         if not isinstance(message, PrePrepare):
@@ -105,4 +105,4 @@ STRATEGIES: Mapping[str, type[Strategy]] = {
     "wrong-digest": WrongDigest,
     "forge": Forge,
 }
-"""By the names of the setting `byzantine`."""
+"""The strategies, by their value of the `byzantine` setting."""

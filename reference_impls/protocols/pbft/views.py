@@ -1,4 +1,4 @@
-"""View changes (4.4): when a primary fails, the next one goes on with whatever may have been committed."""
+"""View changes (4.4). When a primary fails, the next one continues with whatever may have been committed."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from reference_impls.runtime.effects import Note, Persist
 
 
 class Views(Ordering):
-    """A replica as far as it leaves views and enters others."""
+    """The part of a replica that changes views."""
 
     def _change_view(self, view: int) -> None:
-        """Takes part in no view until the new one begins, and tells all what is prepared here (4.4)."""
+        """Leaves the current view, and broadcasts what is prepared here (4.4)."""
         self.view, self.active, self.new_view = view, False, None
         self.accepted, self.open = {}, set()
         self._effects.append(Persist({"view": (view, None)}))
@@ -30,15 +30,15 @@ class Views(Ordering):
     def _is_valid(self, message: ViewChange) -> bool:
         """Whether the checkpoint and everything in P are proven (4.4)."""
         last, quorum = message.stable.sequence, self._quorum()
-        return (last == 0 or len(self._different(message.stable.signers)) >= self._proof_needed()) and all(
+        return (last == 0 or len(self._distinct(message.stable.signers)) >= self._proof_needed()) and all(
             proposal.view < message.view
             and last < proposal.sequence <= last + WINDOW
-            and len(self._different(name for name in backups if name != self._primary(proposal.view))) >= quorum - 1
+            and len(self._distinct(name for name in backups if name != self._primary(proposal.view))) >= quorum - 1
             for proposal, backups in message.prepared
         )
 
     def _join(self) -> None:
-        """One of f + 1 replicas is correct: where so many want a later view, this one does as well (4.5.2)."""
+        """Joins a view change that f + 1 replicas want, because at least one of them is correct (4.5.2)."""
         wanted = {
             sender: view
             for view in sorted(self.view_changes, reverse=True)
@@ -51,7 +51,7 @@ class Views(Ordering):
     # The new primary
 
     def _begin_view(self) -> None:
-        """With view-change messages of a quorum, its own included, the primary of the new view begins it (4.4)."""
+        """The new primary starts its view once it has view-change messages from a quorum, its own included (4.4)."""
         messages = self.view_changes.get(self.view, {})
         if self.active or self._primary(self.view) != self.name or len(messages) < self._quorum():
             return
@@ -70,7 +70,7 @@ class Views(Ordering):
         numbers = range(first, max(latest, default=0) + 1)
         return tuple(Proposal(view, n, latest[n].digest if n in latest else NO_OP) for n in numbers)
 
-    # Everybody
+    # All replicas
 
     def _on_new_view(self, sender: str, message: NewView) -> None:
         """A backup computes O itself before it enters the view (4.4)."""
@@ -85,7 +85,7 @@ class Views(Ordering):
             self._enter(message)
 
     def _enter(self, message: NewView) -> None:
-        """Takes over O, of which backups send prepares, and the latest stable checkpoint (4.4)."""
+        """Enters a view: adopts the latest stable checkpoint and O, for which backups send prepares (4.4)."""
         self.view, self.active, self.new_view = message.view, True, message
         self._effects.append(Persist({"view": (self.view, message)}))
         self._effects.append(Note({"pbft.view": self.view}, "pbft.enter_view"))

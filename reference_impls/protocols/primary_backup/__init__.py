@@ -1,13 +1,14 @@
-"""A primary with backups, replicated asynchronously (lazily).
+"""A primary with asynchronously (lazily) replicated backups.
 
-Every write goes to the primary, a backup passes on those that its clients bring it (Alsberg & Day, "A Principle for
-Resilient Sharing of Distributed Resources", ICSE 1976). But the primary answers before any backup has the write: the
-lazy master replication of Gray, Helland, O'Neil & Shasha, "The Dangers of Replication and a Solution", SIGMOD 1996.
-Backups apply the primary's log in its order and answer reads from what they have.
+Every write goes to the primary, and a backup forwards the writes of its clients (Alsberg & Day, "A Principle for
+Resilient Sharing of Distributed Resources", ICSE 1976). However, the primary responds before any backup has the write.
+This is the lazy master replication of Gray, Helland, O'Neil & Shasha, "The Dangers of Replication and a Solution",
+SIGMOD
+1996. Backups apply the primary's log in order, and serve reads from their own state.
 
-So each client sees a prefix of one order of all writes, and never a shorter one later: monotonic reads, monotonic
-writes, writes follow reads (Terry et al., "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994). It
-need not see its own last write: read your writes fails, and with it all that is stronger than these three.
+Each client therefore sees a growing prefix of one order of all writes. That gives monotonic reads, monotonic writes and
+writes follow reads (Terry et al., "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994). A client may
+miss its own last write, so read your writes fails, and with it every model stronger than those three guarantees.
 
-Left out: failover. While the primary is down nobody writes; a restarted one has its log.
+Failover is not implemented. Nobody can write while the primary is down, and a restarted primary has its log.
 """

@@ -1,4 +1,4 @@
-"""Primary and backups with one rule broken each, for checks to find."""
+"""Mutants of primary and backups, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class OutOfOrder(Server):
 
 
 class VolatileBackup(Server):
-    """Makes the primary's log stable and not the backups'."""
+    """Persists the primary's log, but not the backups'."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
         lost = bool(stable.log) and self.name != self.primary

@@ -1,4 +1,4 @@
-"""The primary, which is the first of all servers, and its backups."""
+"""The primary, which is the first server, and its backups."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from reference_impls.workloads.store_messages import Named
 
 @dataclass(frozen=True, slots=True)
 class Forward(Named):
-    """A backup passes a client's write on to the primary (Alsberg & Day)."""
+    """A backup forwards a client's write to the primary (Alsberg & Day)."""
 
     EVENT = "primary-backup.forward"
     command: Command
@@ -23,14 +23,14 @@ class Forward(Named):
 
 @dataclass(frozen=True, slots=True)
 class Written(Named):
-    """The primary has made the write stable; its place in the log comes by itself, some time later."""
+    """The primary has persisted the write. The log entry itself reaches the backup separately."""
 
     EVENT = "primary-backup.written"
     command: Command
 
 
 class Server(Replica):
-    """Primary or backup; the log has one origin, the primary."""
+    """A primary or a backup. All updates originate at the primary."""
 
     def __init__(self, name: str, members: Sequence[str], random: Random) -> None:
         super().__init__(name, members, random)
@@ -42,18 +42,18 @@ class Server(Replica):
         return update.number == self.version.get(update.origin, 0) + 1
 
     def is_later(self, stamp: Stamp, than: Stamp) -> bool:
-        """What stands later in the log overwrites what stands earlier: nothing is compared."""
+        """A later log entry always overwrites an earlier one, so timestamps are not compared."""
         return True
 
     def on_request(self, now_ns: int, command: Command) -> None:
-        """Reads are answered on the spot, writes by the primary."""
+        """Serves reads locally, and leaves writes to the primary."""
         if command.f == "read" or self.name == self.primary:
             super().on_request(now_ns, command)
         else:
             self._effects.append(Send(self.primary, Forward(command)))
 
     def on_other(self, now_ns: int, sender: str, message: Any) -> None:
-        """A write passed on, or the primary's answer to one."""
+        """Handles a forwarded write, or the primary's response to one."""
         if isinstance(message, Forward):
             self.accept(now_ns, message.command)
             self._effects.append(Send(sender, Written(message.command)))

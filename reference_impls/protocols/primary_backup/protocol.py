@@ -1,4 +1,4 @@
-"""Primary and backups as tracekit offers them."""
+"""The design of primary and backups: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 

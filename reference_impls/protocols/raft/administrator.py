@@ -1,4 +1,4 @@
-"""An administrator, who asks for other members and other leaders while clients work; and the workload of both."""
+"""An administrator that requests membership changes and leadership transfers while the clients work."""
 
 from __future__ import annotations
 
@@ -12,27 +12,27 @@ from reference_impls.protocols.raft.messages import AdminRequest, ClientRequest
 from reference_impls.runtime.effects import CancelTimer, Done, Effect, Send, SetTimer
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.world import Stage, Workload
-from reference_impls.workloads.kv import SPELLS
+from reference_impls.workloads.kv import PHASES
 from reference_impls.workloads.kv_workload import KvClients, KvWorkload
 from tracekit.protocols import Simulation
 
 MILLISECOND = 1_000_000
 PAUSE = (100 * MILLISECOND, 400 * MILLISECOND)
-"""Between two requests."""
+"""The range of the pause between two requests."""
 RETRY = 60 * MILLISECOND
-"""Without an answer for so long, or sent away, another server is asked."""
+"""Another server is asked after this long without a usable response."""
 TRANSFERS = 0.3
-"""Share of requests that are for another leader; the others are for other members."""
+"""The fraction of requests that are leadership transfers. The others are membership changes."""
 
 
 @dataclass
 class Agenda:
-    """What the administrator is told while it runs.
+    """State that the workload shares with the administrator.
 
     Attributes
     ----------
-    members: whether it changes them.
-    over: whether there is nothing more to ask for.
+    members: whether it changes the membership.
+    over: whether it should stop.
     """
 
     members: bool
@@ -40,7 +40,7 @@ class Agenda:
 
 
 class Administrator:
-    """Asks for one thing after another; what has not come about by then is not asked for again."""
+    """Makes one request after another, without checking whether an accepted one took effect."""
 
     def __init__(self, name: str, servers: Sequence[str], agenda: Agenda, random: Random) -> None:
         self.name = name
@@ -52,22 +52,22 @@ class Administrator:
         self.number = 0
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Begins after a pause."""
+        """Starts after a pause."""
         return [self._pause()]
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Time for the next request, or for another server."""
+        """Makes the next request, or retries at another server."""
         if self.agenda.over:
             return [Done()]
         if name == "next":
             self.number += 1
-            self.request = self._wish()
+            self.request = self._draw_request()
         else:
             self.server = self.random.choice(self.servers)
         return self._ask()
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """An answer: it is being done, or another server leads."""
+        """Handles a response: the request was accepted, or another server is leader."""
         if self.request is None or message.number != self.request.number or sender != self.server:
             return []
         if message.status != "redirect":
@@ -78,8 +78,8 @@ class Administrator:
             return self._ask()
         return []
 
-    def _wish(self) -> AdminRequest:
-        """Another leader; or any majority of the servers, or more, as voters, and some of the others as learners."""
+    def _draw_request(self) -> AdminRequest:
+        """Draws a new leader, or a new configuration with at least a majority as voters and some others as learners."""
         draw, servers = self.random, list(self.servers)
         if not self.agenda.members or draw.random() < TRANSFERS:
             return AdminRequest(self.number, leader=draw.choice(servers))
@@ -96,7 +96,7 @@ class Administrator:
 
 
 class RaftWorkload(KvWorkload):
-    """Clients, and an administrator beside them as long as they have something to do."""
+    """Runs clients, and an administrator for as long as they have work."""
 
     def begin(self, stage: Stage) -> None:
         """Starts the clients and the administrator."""
@@ -106,20 +106,20 @@ class RaftWorkload(KvWorkload):
             stage.start("admin", partial(Administrator, "admin", stage.nodes, self.agenda, stage.random("admin")))
 
     def ended(self, name: str) -> None:
-        """A client has ended, or the administrator."""
+        """Handles the end of a client or of the administrator."""
         if name in self.client_of:
             super().ended(name)
 
-    def _come_to_rest(self) -> None:
+    def _wind_down(self) -> None:
         self.agenda.over = True
-        super()._come_to_rest()
+        super()._wind_down()
 
 
 def clients_and_administrator(simulation: Simulation) -> Workload:
-    """The workload of a run."""
+    """Creates the workload of a run."""
     return RaftWorkload(KvClients(ClientRequest), simulation)
 
 
 def readers_and_writers(simulation: Simulation) -> Workload:
-    """The same where clients read for a while: so they stay with a leader that cannot write any more."""
-    return RaftWorkload(KvClients(ClientRequest, SPELLS), simulation)
+    """A workload with long phases of reading, so that clients stay with a leader that can no longer write."""
+    return RaftWorkload(KvClients(ClientRequest, PHASES), simulation)

@@ -1,4 +1,4 @@
-"""Leader election (5.2, 5.4.1), with pre-vote (thesis 9.6) and protection of leaders (6; thesis 4.2.3)."""
+"""Leader election (5.2, 5.4.1), with pre-vote (thesis 9.6) and protection against disruption (6; thesis 4.2.3)."""
 
 from __future__ import annotations
 
@@ -21,31 +21,32 @@ from reference_impls.runtime.effects import CancelTimer, SetTimer
 
 
 class Elections(Server):
-    """Who leads."""
+    """The part of a server that elects leaders."""
 
     def _await_leader(self) -> None:
-        """(Re)starts the election timeout; random, so that votes seldom split (5.2)."""
+        """Restarts the election timeout. It is random, so that split votes are rare (5.2)."""
         self._effects.append(SetTimer("election", self.random.randint(*ELECTION_TIMEOUT)))
 
-    def _heard_leader(self, leader: str) -> None:
-        """5.2: a legitimate leader of this term exists, a candidate returns to follower. 6: for the minimum election
-        timeout from here on, this server disregards vote requests."""
+    def _on_leader_contact(self, leader: str) -> None:
+        """Follows this term's leader (5.2), and disregards vote requests for the minimum election timeout (6)."""
         self.role, self.leader = FOLLOWER, leader
         self._await_leader()
-        self._keep_quiet()
+        self._disregard_votes()
 
-    def _keep_quiet(self) -> None:
+    def _disregard_votes(self) -> None:
         self.quiet = True
         self._effects.append(SetTimer("quiet", ELECTION_TIMEOUT[0]))
 
     def _disregards(self, message: RequestVote | PreVote) -> bool:
-        """6: whether a leader is believed to exist, so that the request is disregarded; not one that the leader itself
-        has asked for (thesis 4.2.3)."""
+        """Whether to disregard a vote request because a leader is believed to exist (6).
+
+        An election that the leader itself asked for is exempt (thesis 4.2.3).
+        """
         transfer = isinstance(message, RequestVote) and message.transfer
         return (self.quiet or self.role == LEADER) and not transfer
 
     def _become_follower(self, term: int) -> None:
-        """Figure 2: set currentTerm = T, convert to follower. Nothing is sent: the caller records."""
+        """Figure 2: set currentTerm = T, convert to follower. It sends nothing, and the caller records the change."""
         if self.role == LEADER:
             self._effects.append(CancelTimer("heartbeat"))
             self._await_leader()
@@ -54,15 +55,19 @@ class Elections(Server):
         self.role, self.leader = FOLLOWER, ""
 
     def _election_timed_out(self) -> None:
-        """5.2: no leader was heard. Who does not vote does not stand either; but a configuration that is not known to
-        be committed may be in no other log, and its removed servers may be needed to commit it (thesis 4.2.2)."""
+        """Starts an election because no leader was heard from (5.2).
+
+        A non-voter does not campaign, unless its configuration is not known to be committed. That configuration may be
+        in no
+        other log, and the servers that it removes may be needed to commit it (thesis 4.2.2).
+        """
         if self.name in self.configuration.electors or self.used > self.commit:
             self._become_pre_candidate()
         else:
             self._await_leader()
 
     def _become_pre_candidate(self) -> None:
-        """Thesis 9.6: ask first whether a majority would vote; terms stay as they are."""
+        """Thesis 9.6: first asks whether a majority would vote for it, without changing any term."""
         self.role, self.leader = PRE_CANDIDATE, ""
         self.votes = {self.name}
         self._await_leader()
@@ -86,7 +91,7 @@ class Elections(Server):
         self._count_votes()
 
     def _on_pre_vote(self, sender: str, message: PreVote) -> None:
-        """Thesis 9.6: granted where the log is up to date and no leader is believed to exist. Nothing changes here."""
+        """Thesis 9.6: grants a pre-vote to an up-to-date log if no leader is believed to exist. No state changes."""
         granted = message.term > self.term and self._up_to_date(message) and not self._disregards(message)
         self._record()
         self._send(sender, PreVoteResponse(message.term if granted else self.term, granted))
@@ -98,7 +103,7 @@ class Elections(Server):
             self._count_votes()
 
     def _on_request_vote(self, sender: str, message: RequestVote) -> None:
-        """Figure 2, RequestVote, receiver: 1. refuse an old term; 2. one vote a term, for a log up to date (5.4.1)."""
+        """Figure 2, RequestVote, receiver: 1. refuse an old term; 2. vote once per term, for an up-to-date log."""
         granted = message.term == self.term and self._may_vote_for(sender) and self._up_to_date(message)
         if granted:
             self.vote = sender
@@ -121,7 +126,7 @@ class Elections(Server):
             self._count_votes()
 
     def _count_votes(self) -> None:
-        """Votes from a majority of servers make a leader (5.2); in joint consensus, from both majorities (6)."""
+        """Votes from a majority make a leader (5.2). Joint consensus needs both majorities (6)."""
         if not self.configuration.agree(self.votes):
             return
         if self.role == PRE_CANDIDATE:
@@ -130,7 +135,7 @@ class Elections(Server):
             self._lead()
 
     def _on_timeout_now(self, sender: str, message: TimeoutNow) -> None:
-        """Thesis 3.10: the leader wants this server to lead; it starts an election without waiting."""
+        """Thesis 3.10: starts an election immediately, because the leader is transferring leadership."""
         self._record()
         if message.term == self.term and self.role == FOLLOWER and self.name in self.configuration.electors:
             self._become_candidate(transfer=True)

@@ -1,4 +1,4 @@
-"""The log of a server, what stands in it, and the snapshot that may stand for its beginning (paper 5.3, 6, 7)."""
+"""A server's log, its entries, and the snapshot that may replace its prefix (paper 5.3, 6, 7)."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from reference_impls.workloads.kv_store import Command
 
 
 class Configuration(NamedTuple):
-    """Who belongs to the cluster.
+    """The members of the cluster.
 
     Attributes
     ----------
-    voters: whose majority decides.
-    outgoing: in joint consensus, the voters of the old configuration: their majority is needed as well (paper 6).
-    learners: get every entry and decide nothing (thesis 4.2.1).
+    voters: the servers whose majority decides.
+    outgoing: in joint consensus, the voters of the old configuration, whose majority is needed too (paper 6).
+    learners: servers that get every entry but have no vote (thesis 4.2.1).
     """
 
     voters: tuple[str, ...]
@@ -24,56 +24,56 @@ class Configuration(NamedTuple):
 
     @property
     def digest(self) -> str:
-        """Equal for equal configurations, and only for those."""
+        """A string that is equal only for equal configurations."""
         parts = ("", self.voters), ("outgoing ", self.outgoing), ("learners ", self.learners)
         return "configuration " + ", ".join(word + " ".join(names) for word, names in parts if names or not word)
 
     @property
     def members(self) -> tuple[str, ...]:
-        """Everybody, once."""
+        """All members, without duplicates."""
         return tuple(dict.fromkeys((*self.voters, *self.outgoing, *self.learners)))
 
     @property
     def electors(self) -> tuple[str, ...]:
-        """Whose votes and copies count, in either configuration."""
+        """The servers whose votes and replicas count, in either configuration."""
         return tuple(dict.fromkeys((*self.voters, *self.outgoing)))
 
     @property
     def groups(self) -> tuple[tuple[str, ...], ...]:
-        """The groups of which a majority each is needed."""
+        """The groups that each need a majority."""
         return (self.voters, self.outgoing) if self.outgoing else (self.voters,)
 
     def agree(self, names: Collection[str]) -> bool:
-        """Whether these servers are a majority; in joint consensus, of the old and of the new configuration."""
+        """Whether these servers are a majority. In joint consensus, they must be one in both configurations."""
         return all(sum(voter in names for voter in group) > len(group) // 2 for group in self.groups)
 
     @property
     def recorded(self) -> str:
-        """As rows have it: voters, and after a slash those of the outgoing configuration."""
+        """The form used in rows: the voters, and after a slash the outgoing voters."""
         return " ".join(self.voters) + (f" / {' '.join(self.outgoing)}" if self.outgoing else "")
 
 
 class Entry(NamedTuple):
-    """An entry of the log: the term in which a leader created it, and what it says; None: a no-op (paper 8)."""
+    """A log entry: the term in which a leader created it, and its command. None is a no-op (paper 8)."""
 
     term: int
     command: Command | Configuration | None
 
     @property
     def digest(self) -> str:
-        """Equal for equal commands, and only for those."""
+        """A string that is equal only for equal commands."""
         return "no-op" if self.command is None else self.command.digest
 
 
 class Snapshot(NamedTuple):
-    """State that stands for the log up to an entry (Figure 13).
+    """A state that replaces the log up to an entry (Figure 13).
 
     Attributes
     ----------
-    last_index, last_term: of the last entry that it includes.
-    configuration: the latest configuration up to that entry, and the index of its entry.
-    values, sessions: the state machine, see `KvStore`.
-    digest: of the state machine; equal for equal states.
+    last_index, last_term: the index and term of the last entry that it includes.
+    configuration: the latest configuration up to that entry, with its index.
+    values, sessions: the state machine; see `KvStore`.
+    digest: a digest of the state machine, which is equal for equal states.
     """
 
     last_index: int
@@ -85,11 +85,11 @@ class Snapshot(NamedTuple):
 
 
 class Log:
-    """Entries from behind a snapshot on; the first index is 1.
+    """The entries after the snapshot. Indexes start at 1.
 
     Attributes
     ----------
-    base, base_term: index and term of the last entry that the snapshot includes; 0: there is no snapshot.
+    base, base_term: the index and term of the last entry that the snapshot includes, or 0 without a snapshot.
     """
 
     __slots__ = ("base", "base_term", "entries")
@@ -101,34 +101,36 @@ class Log:
 
     @property
     def last_index(self) -> int:
-        """Index of the last entry; 0 for an empty log."""
+        """The index of the last entry, or 0 for an empty log."""
         return self.base + len(self.entries)
 
     @property
     def last_term(self) -> int:
-        """Term of the last entry; 0 for an empty log."""
+        """The term of the last entry, or 0 for an empty log."""
         return self.entries[-1].term if self.entries else self.base_term
 
     def term_at(self, index: int) -> int:
-        """Term of an entry, 0 before the first; only from the snapshot's last entry on."""
+        """The term of an entry, or 0 for index 0. The index must not be below the snapshot's last entry."""
         return self.entries[index - self.base - 1].term if index > self.base else self.base_term
 
     def at(self, index: int) -> Entry:
-        """An entry behind the snapshot."""
+        """The entry at an index after the snapshot."""
         return self.entries[index - self.base - 1]
 
     def since(self, index: int, most: int | None = None) -> tuple[Entry, ...]:
-        """Entries from an index behind the snapshot on."""
+        """The entries from an index on, which must be after the snapshot."""
         start = index - self.base - 1
         return tuple(self.entries[start:] if most is None else self.entries[start : start + most])
 
     def replace(self, index: int, entries: Sequence[Entry]) -> None:
-        """Entries from an index on give way to others."""
+        """Replaces the entries from an index on."""
         self.entries[index - self.base - 1 :] = entries
 
     def compact(self, index: int, term: int) -> bool:
-        """A snapshot stands for the log up to an entry. What follows is retained if the log has that very entry
-        (Figure 13, rule 6), else the log is discarded (rule 7); returns whether it was retained."""
+        """Replaces the log up to an entry with a snapshot, and returns whether the rest was retained.
+
+        The rest is retained if the log has that very entry (Figure 13, rule 6). Otherwise it is discarded (rule 7).
+        """
         retained = self.base <= index <= self.last_index and self.term_at(index) == term
         self.entries = self.entries[index - self.base :] if retained else []
         self.base, self.base_term = index, term

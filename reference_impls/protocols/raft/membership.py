@@ -9,7 +9,7 @@ from reference_impls.runtime.effects import SetTimer
 
 
 class Membership(Server):
-    """Who votes, and who is to lead."""
+    """The part of a server that changes the membership and transfers leadership."""
 
     def _begin_to_lead(self) -> None:
         super()._begin_to_lead()
@@ -18,7 +18,7 @@ class Membership(Server):
     # Which configuration is in use
 
     def _use_configuration(self) -> None:
-        """The log or the commit index has changed, and with them perhaps the configuration in use."""
+        """Updates the configuration in use after the log or the commit index has changed."""
         self.used, configuration = self._effective()
         if configuration is self.configuration:
             return
@@ -30,8 +30,10 @@ class Membership(Server):
                 self.match.setdefault(other, 0)
 
     def _effective(self) -> tuple[int, Configuration]:
-        """6: a server always uses the latest configuration in its log, regardless of whether it is committed. Or, with
-        `effective` apply, the latest one that it has known to be committed."""
+        """The configuration to use: the latest one in the log, whether or not it is committed (6).
+
+        If `effective` is ``apply``, it is the latest one that the server has known to be committed.
+        """
         if self.effective == "append":
             return self.configurations[-1]
         known = max(self.commit, self.used)
@@ -40,7 +42,7 @@ class Membership(Server):
     # Changes
 
     def _on_admin_request(self, sender: str, message: AdminRequest) -> None:
-        """The leader takes on what is wanted; what was wanted before and is not begun is dropped."""
+        """The leader accepts the request. It replaces an earlier one that has not been started."""
         self._record()
         if self.role != LEADER or self.transfer:
             self._reply(sender, AdminResponse(message.number, "redirect", "" if self.transfer else self.leader))
@@ -52,10 +54,10 @@ class Membership(Server):
             # Thesis 3.10: if the transfer does not complete within about an election timeout, it is abandoned
             self._effects.append(SetTimer("transfer", ELECTION_TIMEOUT[0]))
         self._reply(sender, AdminResponse(message.number, "ok"))
-        self._go_on_with_change()
+        self._continue_change()
 
-    def _go_on_with_change(self) -> None:
-        """The next step, where one is due and the one before it is committed."""
+    def _continue_change(self) -> None:
+        """Takes the next step of a change, if one is due and the previous one is committed."""
         if self.role != LEADER:
             return
         if self.transfer:
@@ -70,8 +72,10 @@ class Membership(Server):
         self._step_down_if_removed()
 
     def _may_change(self) -> bool:
-        """One configuration at a time: the latest one in the log is committed. And so is an entry of this leader's own
-        term, without which single-server changes are unsafe (Ongaro 2015)."""
+        """Whether the latest configuration is committed, so that only one change is in progress at a time.
+
+        An entry of this leader's own term must be committed too, or single-server changes are unsafe (Ongaro 2015).
+        """
         return self.configurations[-1][0] <= self.commit and self._own_term_committed()
 
     def _own_term_committed(self) -> bool:
@@ -79,47 +83,49 @@ class Membership(Server):
         return self.commit >= self.no_op
 
     def _next_configuration(self) -> Configuration | None:
-        """What follows the configuration in use; None: nothing, or not yet."""
-        now = self.configuration
-        if now.outgoing:  # 6: once the joint configuration is committed, the new one is
-            return Configuration(now.voters, (), now.learners)
+        """The next configuration on the way to the goal, or None if there is none yet."""
+        current = self.configuration
+        if current.outgoing:  # 6: once the joint configuration is committed, the new one follows
+            return Configuration(current.voters, (), current.learners)
         assert self.goal is not None, "only asked for where something is to be done"
         voters, learners = self.goal
-        joining = [server for server in voters if server not in now.voters]
-        strange = [server for server in joining if server not in now.members]
-        if strange:  # thesis 4.2.1: new servers join as learners first, until they have caught up
-            return now._replace(learners=tuple(sorted((*now.learners, *strange))))
+        joining = [server for server in voters if server not in current.voters]
+        newcomers = [server for server in joining if server not in current.members]
+        if newcomers:  # thesis 4.2.1: new servers join as learners first, until they have caught up
+            return current._replace(learners=tuple(sorted((*current.learners, *newcomers))))
         if any(self.match.get(server, 0) < self.commit for server in joining):
             return None
-        if (voters, learners) == (now.voters, now.learners):
+        if (voters, learners) == (current.voters, current.learners):
             self.goal = None
             return None
-        if voters == now.voters:
+        if voters == current.voters:
             return Configuration(voters, (), learners)
-        return self._one_server_on(now) if self.single else Configuration(voters, now.voters, learners)
+        return self._change_one_server(current) if self.single else Configuration(voters, current.voters, learners)
 
-    def _one_server_on(self, now: Configuration) -> Configuration:
-        """Thesis 4.1: majorities of configurations that differ by one server overlap. The leader goes last."""
+    def _change_one_server(self, current: Configuration) -> Configuration:
+        """Thesis 4.1: changes one server, so that the old and new majorities overlap. The leader is removed last."""
         assert self.goal is not None, "only asked for on the way to it"
         voters, learners = self.goal
-        joining = [server for server in voters if server not in now.voters]
-        leaving = sorted((s for s in now.voters if s not in voters), key=lambda s: s == self.name)
-        step = {*now.voters, joining[0]} if joining else {*now.voters} - {leaving[0]}
-        rest = {*now.learners, *learners} - step
+        joining = [server for server in voters if server not in current.voters]
+        leaving = sorted((s for s in current.voters if s not in voters), key=lambda s: s == self.name)
+        step = {*current.voters, joining[0]} if joining else {*current.voters} - {leaving[0]}
+        rest = {*current.learners, *learners} - step
         return Configuration(tuple(sorted(step)), (), tuple(sorted(rest)))
 
     def _step_down_if_removed(self) -> None:
         """6: a leader that is not in the new configuration leads until that is committed, and then steps down."""
-        now = self.configuration
-        if not now.outgoing and self.name not in now.voters and self.used <= self.commit:
+        current = self.configuration
+        if not current.outgoing and self.name not in current.voters and self.used <= self.commit:
             self._become_follower(self.term)
             self._record("raft.become_follower")
 
     # Leadership transfer
 
     def _hand_over(self) -> None:
-        """Thesis 3.10: once the target's log is as long as the leader's, the target is asked to start an election. It
-        may win before leases run out: there are none from here on (thesis 6.4.1)."""
+        """Thesis 3.10: asks the target to start an election once its log has caught up.
+
+        It may win before the leases expire, so this leader stops using leases (thesis 6.4.1).
+        """
         target = self.transfer
         if self.handed_over:
             return

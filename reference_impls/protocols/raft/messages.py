@@ -1,4 +1,4 @@
-"""The messages of Raft (Figures 2 and 13), of its clients (8) and its administrator, and what their rows carry."""
+"""The messages of Raft (Figures 2 and 13), of its clients (8) and of its administrator, with their rows' fields."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from reference_impls.workloads.kv_store import Command
 
 
 class RequestVote(NamedTuple):
-    """Invoked by candidates to gather votes (5.2). The candidate's id is the sender's.
+    """Invoked by candidates to gather votes (5.2). The candidate is the sender.
 
     Attributes
     ----------
-    transfer: the leader itself has asked for this election, so that nobody need protect it (thesis 4.2.3).
+    transfer: the leader itself asked for this election, so voters must not disregard it (thesis 4.2.3).
     """
 
     term: int
@@ -24,11 +24,11 @@ class RequestVote(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.request_vote"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {
             "raft.message_term": self.term,
             "raft.message_index": self.last_log_index,
@@ -37,23 +37,23 @@ class RequestVote(NamedTuple):
 
 
 class RequestVoteResponse(NamedTuple):
-    """The answer to a vote request."""
+    """The response to a vote request."""
 
     term: int
     granted: bool
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.request_vote_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"raft.message_term": self.term, "raft.message_reject": not self.granted}
 
 
 class PreVote(NamedTuple):
-    """Asks whether a vote request would be granted (thesis 9.6); `term` is the one that the request would have."""
+    """Asks whether a vote request would be granted (thesis 9.6). `term` is the term that it would have."""
 
     term: int
     last_log_index: int
@@ -61,11 +61,11 @@ class PreVote(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.pre_vote"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {
             "raft.message_term": self.term,
             "raft.message_index": self.last_log_index,
@@ -74,27 +74,27 @@ class PreVote(NamedTuple):
 
 
 class PreVoteResponse(NamedTuple):
-    """The answer: the request's term where it would be granted, else the term of the server that refuses."""
+    """The response to a pre-vote. `term` is the request's if it is granted, and otherwise the responder's."""
 
     term: int
     granted: bool
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.pre_vote_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"raft.message_term": self.term, "raft.message_reject": not self.granted}
 
 
 class AppendEntries(NamedTuple):
-    """Invoked by the leader to replicate entries (5.3), and as heartbeat (5.2). The leader's id is the sender's.
+    """Invoked by the leader to replicate entries (5.3), and as a heartbeat (5.2). The leader is the sender.
 
     Attributes
     ----------
-    round: the leader's latest round of heartbeats; the answer brings it back (thesis 6.4).
+    round: the leader's latest round of heartbeats, which the response echoes (thesis 6.4).
     """
 
     term: int
@@ -106,11 +106,11 @@ class AppendEntries(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.append_entries"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {
             "raft.message_term": self.term,
             "raft.message_index": self.prev_log_index,
@@ -121,14 +121,14 @@ class AppendEntries(NamedTuple):
 
 
 class AppendEntriesResponse(NamedTuple):
-    """The answer to AppendEntries.
+    """The response to AppendEntries.
 
     Attributes
     ----------
-    match: on success, the last index up to which the follower's log is now known to agree with the leader's.
-    hint: on failure, the index from which the leader had better try: the first one of the conflicting term, or the
-        end of a log that is too short (5.3, the optimisation described at its end).
-    round: that of the message answered; 0 where its term was refused.
+    match: on success, the index up to which the follower's log is known to match the leader's.
+    hint: on failure, the index from which the leader should retry: the first of the conflicting term, or the end of a
+        log that is too short (the optimisation at the end of 5.3).
+    round: the round of the request, or 0 if its term was refused.
     """
 
     term: int
@@ -139,11 +139,11 @@ class AppendEntriesResponse(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.append_entries_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         fields: dict[str, Any] = {"raft.message_term": self.term, "raft.message_reject": not self.success}
         if self.success:
             fields["raft.message_index"] = self.match
@@ -159,11 +159,11 @@ class InstallSnapshot(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.install_snapshot"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {
             "raft.message_term": self.term,
             "raft.message_index": self.snapshot.last_index,
@@ -172,7 +172,7 @@ class InstallSnapshot(NamedTuple):
 
 
 class InstallSnapshotResponse(NamedTuple):
-    """The answer to InstallSnapshot; `match` as in AppendEntriesResponse, 0 where the term was refused."""
+    """The response to InstallSnapshot. `match` is as in AppendEntriesResponse, or 0 if the term was refused."""
 
     term: int
     match: int
@@ -180,11 +180,11 @@ class InstallSnapshotResponse(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.install_snapshot_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"raft.message_term": self.term, "raft.message_index": self.match}
 
 
@@ -195,11 +195,11 @@ class TimeoutNow(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.timeout_now"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {"raft.message_term": self.term}
 
 
@@ -210,23 +210,23 @@ class ClientRequest(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.client_request"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
 class ClientResponse(NamedTuple):
-    """The answer to a client.
+    """The response to a client.
 
     Attributes
     ----------
     number: the request's serial number.
-    status: ok, fail (the command was executed and refused: a cas that did not match), or redirect: ask `leader`, who
-        is empty where no leader is known.
-    value: what a read returned, as canonical JSON; None: nothing.
+    status: ok, fail (a cas that did not match), or redirect.
+    value: what a read returned as canonical JSON, or None for nothing.
+    leader: the server to ask after a redirect. It is empty if no leader is known.
     """
 
     number: int
@@ -236,22 +236,22 @@ class ClientResponse(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.client_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
 class AdminRequest(NamedTuple):
-    """An administrator asks for other members, or for another leader.
+    """An administrator requests a membership change or a leadership transfer.
 
     Attributes
     ----------
     number: its serial number.
-    voters, learners: the members wanted; no voters: they stay as they are.
-    leader: who is to lead; empty: whoever does.
+    voters, learners: the requested members. Without voters, the membership stays the same.
+    leader: the requested leader, or empty to keep the current one.
     """
 
     number: int
@@ -261,16 +261,16 @@ class AdminRequest(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.admin_request"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}
 
 
 class AdminResponse(NamedTuple):
-    """The answer to an administrator; status and leader as in ClientResponse. What was asked for may take a while."""
+    """The response to an administrator, as in ClientResponse. The requested change may complete later."""
 
     number: int
     status: str
@@ -278,9 +278,9 @@ class AdminResponse(NamedTuple):
 
     @property
     def event(self) -> str:
-        """Name of its rows."""
+        """The name of its rows."""
         return "raft.admin_response"
 
     def fields(self) -> Mapping[str, Any]:
-        """What its rows carry."""
+        """The fields of its rows."""
         return {}

@@ -1,7 +1,7 @@
-"""Raft with one rule broken each: bugs that were made in real implementations, for checks to find.
+"""Mutants of Raft, each with one rule broken. These bugs have occurred in real implementations.
 
-Some bugs show only in rare situations. Their runs get faults that bring those about (unless `--faults` says otherwise):
-the bug is never forced, only its opportunity.
+Some bugs show only in rare situations. Their runs get faults that create those situations, unless `--faults` says
+otherwise. The bug itself is never forced.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from tracekit.protocols import Mutant
 
 
 class CommitOlderTerm(RaftNode):
-    """Commits whatever a majority stores, be it of an older term."""
+    """Commits whatever a majority stores, even an entry of an older term."""
 
     def _may_commit(self, index: int) -> bool:
         return True
 
 
 class VoteTwice(RaftNode):
-    """Votes for whoever asks, even if it has voted in this term."""
+    """Votes for every candidate, even if it has already voted in this term."""
 
     def _may_vote_for(self, candidate: str) -> bool:
         return True
 
 
 class ForgetVote(RaftNode):
-    """Makes its term stable and not its vote."""
+    """Persists its term, but not its vote."""
 
     def _stable_cells(self) -> dict[str, Any]:
         return {"term": self.term}
@@ -49,14 +49,14 @@ class VoteWithoutLogCheck(RaftNode):
 
 
 class CommitWithoutQuorum(RaftNode):
-    """Commits what half of the servers store: one copy too few."""
+    """Commits what half of the servers store, which is one replica too few."""
 
-    def _copies_needed(self, servers: int) -> int:
+    def _replicas_needed(self, servers: int) -> int:
         return max(1, servers // 2)
 
 
 class StaleReads(RaftNode):
-    """Answers reads from its own state, whether it leads or not."""
+    """Serves reads from its own state, whether or not it is leader."""
 
     def _on_request(self, client: str, command: Command) -> None:
         if command.f == "read":
@@ -66,7 +66,7 @@ class StaleReads(RaftNode):
 
 
 class TruncateCommitted(RaftNode):
-    """Cuts its log behind the entries of every AppendEntries, a late one as well, though nothing conflicts."""
+    """Truncates its log after the entries of every AppendEntries, even a stale one without a conflict."""
 
     def _store(self, previous: int, entries: Sequence[Entry]) -> None:
         super()._store(previous, entries)
@@ -76,7 +76,7 @@ class TruncateCommitted(RaftNode):
 
 
 class DropUncommitted(RaftNode):
-    """Begins every term that it hears of without its uncommitted entries, though nothing conflicts with them."""
+    """Drops its uncommitted entries on every new term, although nothing conflicts with them."""
 
     def _become_follower(self, term: int) -> None:
         new = term > self.term
@@ -86,7 +86,7 @@ class DropUncommitted(RaftNode):
 
 
 class OneMajority(RaftNode):
-    """Commits in joint consensus what a majority of the new configuration stores, whatever the old one has."""
+    """In joint consensus, commits what a majority of the new configuration stores and ignores the old one."""
 
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
         return self.configuration.groups[:1]
@@ -100,26 +100,26 @@ class ChangeInAnyTerm(RaftNode):
 
 
 class LateConfiguration(RaftNode):
-    """Goes on with the old configuration until the new one is committed, though it is in its log."""
+    """Keeps using the old configuration until the new one is committed, although it is in its log."""
 
     def _effective(self) -> tuple[int, Configuration]:
         return next(pair for pair in reversed(self.configurations) if pair[0] <= max(self.commit, self.used))
 
 
 class CountLearners(RaftNode):
-    """Counts the copies of learners, as if they were voters."""
+    """Counts the replicas on learners as if they were voters."""
 
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
         return [(*group, *self.configuration.learners) for group in self.configuration.groups]
 
-    def _copies_needed(self, servers: int) -> int:
+    def _replicas_needed(self, servers: int) -> int:
         return (servers - len(self.configuration.learners)) // 2 + 1
 
 
 class ReadWithoutQuorum(RaftNode):
-    """Never asks whether it still leads: answers reads as of its commit index, and does not step down either."""
+    """Never confirms that it is still leader. It serves reads at its commit index and never steps down."""
 
-    def _is_abandoned(self) -> bool:
+    def _lost_majority(self) -> bool:
         return False
 
     def _on_read(self, command: Command) -> None:
@@ -128,9 +128,9 @@ class ReadWithoutQuorum(RaftNode):
 
 
 class OldSnapshot(RaftNode):
-    """Installs whatever snapshot comes, be it older than what it has."""
+    """Installs every snapshot, even one that is older than its own state."""
 
-    def _is_news(self, snapshot: Snapshot) -> bool:
+    def _is_newer(self, snapshot: Snapshot) -> bool:
         return True
 
     def _install(self, snapshot: Snapshot) -> None:
@@ -139,11 +139,11 @@ class OldSnapshot(RaftNode):
 
 
 ELECTIONS = Ambush("raft.become_leader", chance=0.9, down_ns=300 * MILLISECOND, times=20)
-"""New leaders crash: many elections."""
+"""New leaders crash, which causes many elections."""
 FREQUENT_ELECTIONS = Ambush("raft.become_leader", chance=0.5, down_ns=150 * MILLISECOND, times=40)
-"""Every other new leader crashes, so that many are still new when they are asked for something."""
+"""Half of the new leaders crash, so that many requests reach a leader that is still new."""
 ISOLATED_LEADERS = Ambush("raft.commit", chance=0.03, down_ns=600 * MILLISECOND, times=6, fault="partition")
-"""Leaders are cut off from the others now and then, and still get requests."""
+"""Leaders are occasionally partitioned from the others, and still get requests."""
 
 BUGS = by_name(
     Bug(
@@ -267,4 +267,4 @@ BUGS = by_name(
         settings={"compaction": "10"},
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

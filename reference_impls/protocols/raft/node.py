@@ -1,6 +1,6 @@
-"""A Raft server as a pure state machine: its inputs, and its concerns put together.
+"""A Raft server as a pure state machine. This module combines its concerns and dispatches its inputs.
 
-"Figure 2" is the paper's summary, numbers are its sections; "thesis 6.4" is a section of Ongaro's thesis.
+"Figure 2" is the paper's summary and numbers are its sections. "Thesis 6.4" is a section of Ongaro's thesis.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
         return self._effects
 
     def _restore(self, stable: Stable) -> None:
-        """What was stable is known again."""
+        """Restores the persisted state."""
         self.term, self.vote = stable.cells.get("term", 0), stable.cells.get("vote", "")
         self.used = stable.cells.get("used", 0)
         self.snapshot = stable.cells.get("snapshot")
@@ -75,27 +75,27 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
             if isinstance(entry.command, Configuration):
                 self.configurations.append((index, entry.command))
         if self.reads == "lease":
-            # It may have heard a leader just before it crashed. If it forgot that and voted, the leader's lease would
-            # not hold (thesis 6.4.1)
-            self._keep_quiet()
+            # It may have heard from a leader just before it crashed. Voting now could break that leader's lease (thesis
+            # 6.4.1).
+            self._disregard_votes()
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message from a server, a client or an administrator."""
+        """Handles a message from a server, a client or an administrator."""
         self._effects, self.now = [], now_ns
         if isinstance(message, ClientRequest):
             self._on_request(sender, message.command)
         elif isinstance(message, AdminRequest):
             self._on_admin_request(sender, message)
         elif not (isinstance(message, RequestVote) and self._disregards(message)):
-            # Figure 2, all servers: a term above the own one makes a follower of that term (5.1). A pre-vote asks about
-            # a term that nobody is in yet (thesis 9.6)
-            if message.term > self.term and not _supposes_term(message):
+            # Figure 2, all servers: a higher term makes the server a follower in that term (5.1). A pre-vote is exempt,
+            #     because nobody is in its term yet (thesis 9.6).
+            if message.term > self.term and not _has_hypothetical_term(message):
                 self._become_follower(message.term)
             _HANDLERS[type(message)](self, sender, message)
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The election timeout elapsed without hearing from a leader, a heartbeat is due, or a time is over."""
+        """Handles the election timeout, the end of the quiet period, a transfer timeout or a heartbeat."""
         self._effects, self.now = [], now_ns
         if name == "election":
             self._election_timed_out()
@@ -109,7 +109,7 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
 
     def _heartbeat(self) -> None:
         """Figure 2, leaders: repeated during idle periods to prevent election timeouts (5.2)."""
-        if self._is_abandoned():
+        if self._lost_majority():
             self._become_follower(self.term)
             self._record("raft.become_follower")
             return
@@ -118,11 +118,10 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
         for other in self.others:
             self._append_entries(other)
         self._confirm()
-        self._go_on_with_change()
+        self._continue_change()
 
     def _on_request(self, client: str, command: Command) -> None:
-        """A client's request (8). Whoever does not lead names the leader; one that hands over takes none (thesis
-        3.10)."""
+        """Handles a client's request (8). Non-leaders redirect it, as does a leader during a transfer (thesis 3.10)."""
         if self.role != LEADER or self.transfer:
             leader = "" if self.transfer else self.leader
             self._reply(client, ClientResponse(command.number, "redirect", leader=leader))
@@ -131,7 +130,7 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
             self._on_read(command)
             return
         known = self.store.known(command)
-        if known is not None:  # executed already: the answer was lost (8)
+        if known is not None:  # already executed, so the response was lost (8)
             self._answer(command, known.ok, known.value)
         elif (command.client, command.number) not in self.asked:
             self.asked.add((command.client, command.number))
@@ -141,7 +140,7 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
             self._advance_commit()
 
 
-def _supposes_term(message: Any) -> bool:
+def _has_hypothetical_term(message: Any) -> bool:
     return isinstance(message, PreVote) or (isinstance(message, PreVoteResponse) and message.granted)
 
 

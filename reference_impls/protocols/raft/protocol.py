@@ -1,4 +1,4 @@
-"""Raft as tracekit offers it: its promises, its faults, its mutants, its clients."""
+"""The design of Raft: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ SETTINGS = {
 }
 
 
-def _arguments(simulation: Simulation, place: int) -> Mapping[str, Any]:
+def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
     settings = simulation.settings
     return {
         "reads": settings["reads"],
@@ -43,9 +43,11 @@ def _arguments(simulation: Simulation, place: int) -> Mapping[str, Any]:
     }
 
 
-def _not_borne(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """A lease is measured on one clock and kept on others. (A pause does no harm: a read is answered as of the moment
-    at which the lease held.)"""
+def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
+    """Leases do not tolerate clock faults, because a lease is timed on one clock and honoured on others.
+
+    A pause does no harm, since a read is served as of the time at which the lease held.
+    """
     return ("clock-drift", "clock-step") if settings["reads"] == "lease" else ()
 
 
@@ -60,7 +62,7 @@ DESIGN = Design(
     workload=clients_and_administrator,
     bugs=BUGS,
     tolerates=tuple(fault for fault in FAULTS if fault != "disk-loss"),
-    not_tolerated=_not_borne,
+    not_tolerated=_not_tolerated,
     model="kv",
     arguments=_arguments,
     settings=SETTINGS,

@@ -1,4 +1,4 @@
-"""Reads that write nothing to the log: read index (8; thesis 6.4) and leases (thesis 6.4.1)."""
+"""Reads that bypass the log: read index (8; thesis 6.4) and leases (thesis 6.4.1)."""
 
 from __future__ import annotations
 
@@ -8,16 +8,18 @@ from reference_impls.workloads.kv_store import Command
 DRIFT = 1.01
 """The clock assumption of leases: while one clock advances by t, no other one advances by more than 1.01 t."""
 LEASE = int(ELECTION_TIMEOUT[0] / DRIFT)
-"""For so long after a round of heartbeats began, no other leader can be elected: those who answered it disregard vote
-requests for the minimum election timeout, on clocks that may be fast."""
+"""No other leader can be elected for this long after a confirmed round of heartbeats started.
+
+The servers that acknowledged it disregard vote requests for the minimum election timeout, on clocks that may run fast.
+"""
 
 
 class Reads(Server):
-    """What a leader may answer from its state machine, and when."""
+    """The part of a server that decides when a leader may serve reads from its state machine."""
 
     def _begin_to_lead(self) -> None:
         super()._begin_to_lead()
-        self.answered = {}
+        self.acknowledged = {}
         self.pending.clear()
         self.lease_void = False
         self.begun.clear()
@@ -28,23 +30,25 @@ class Reads(Server):
     # Rounds of heartbeats
 
     def _begin_round(self) -> int:
-        """What is sent from now on belongs to a new round."""
+        """Starts a new round. Everything sent from now on belongs to it."""
         self.round += 1
         self.begun[self.round] = self.now
         return self.round
 
-    def _round_answered(self, sender: str, number: int) -> None:
-        """A follower still followed this leader after a round had begun."""
-        if number > self.answered.get(sender, 0):
-            self.answered[sender] = number
+    def _on_round_acknowledged(self, sender: str, number: int) -> None:
+        """Notes that a follower still followed this leader after a round had started."""
+        if number > self.acknowledged.get(sender, 0):
+            self.acknowledged[sender] = number
             if number > self.confirmed:
                 self._confirm()
 
     def _confirm(self) -> None:
-        """Thesis 6.4: a majority has answered a round, so no newer leader existed when that round began; in joint
-        consensus, a majority of each configuration."""
-        self.answered[self.name] = self.round
-        number = min(self._answered_by_majority(group) for group in self.configuration.groups)
+        """Confirms the latest round that a majority has acknowledged, in joint consensus one of each configuration.
+
+        No newer leader existed when that round started (thesis 6.4).
+        """
+        self.acknowledged[self.name] = self.round
+        number = min(self._majority_round(group) for group in self.configuration.groups)
         if number <= self.confirmed:
             return
         self.confirmed_at = self.begun[number]
@@ -53,36 +57,40 @@ class Reads(Server):
         self.confirmed = number
         self._answer_reads()
 
-    def _answered_by_majority(self, group: tuple[str, ...]) -> int:
-        answers = sorted([self.answered.get(server, 0) for server in group], reverse=True)
+    def _majority_round(self, group: tuple[str, ...]) -> int:
+        answers = sorted([self.acknowledged.get(server, 0) for server in group], reverse=True)
         return answers[len(group) // 2]
 
-    def _is_abandoned(self) -> bool:
-        """Thesis 6.2: whether no majority has answered for an election timeout; a leader then steps down."""
+    def _lost_majority(self) -> bool:
+        """Thesis 6.2: whether no majority has responded for an election timeout, so that the leader must step down."""
         return self.now - self.confirmed_at > ELECTION_TIMEOUT[1]
 
     # Reads
 
     def _on_read(self, command: Command) -> None:
-        """Thesis 6.4: 1. wait for the own no-op to be committed; 2. the commit index is the read index; 3. a round of
-        heartbeats confirms that this server still leads; 4. the state machine gets as far; 5. answer."""
+        """Queues a read, following thesis 6.4.
+
+        1. Wait for this term's no-op to commit. 2. Use the commit index as the read index. 3. Confirm leadership with a
+        round of
+        heartbeats. 4. Wait until the read index is applied. 5. Respond.
+        """
         index = max(self.commit, self.no_op)
         if self.reads == "lease" and self._lease_holds():
             self.pending.append((command, index, self.confirmed))
         else:
             self.pending.append((command, index, self._begin_round()))
             for other in self.others:
-                if self.next[other] > self.log.base:  # who needs a snapshot gets that with the next heartbeat
+                if self.next[other] > self.log.base:  # a follower that needs a snapshot gets it with the next heartbeat
                     self._append_entries(other)
             self._confirm()
         self._answer_reads()
 
     def _lease_holds(self) -> bool:
-        """Thesis 6.4.1: a round that a majority has answered began less than a lease ago."""
+        """Thesis 6.4.1: whether a confirmed round started less than a lease ago."""
         return not self.lease_void and self.now < self.confirmed_at + LEASE
 
     def _answer_reads(self) -> None:
-        """Reads whose round is confirmed and whose index is applied."""
+        """Serves the reads whose round is confirmed and whose index is applied."""
         pending = self.pending
         while pending and self.role == LEADER and pending[0][2] <= self.confirmed and pending[0][1] <= self.applied:
             command, *_ = pending.popleft()

@@ -10,15 +10,15 @@ from reference_impls.protocols.raft.server import HEARTBEAT, LEADER, Server
 from reference_impls.runtime.effects import CancelTimer, Note, SetTimer
 from reference_impls.workloads.kv_store import Command
 
-MOST_ENTRIES = 100
-"""How many entries one AppendEntries carries at most."""
+MAX_ENTRIES = 100
+"""The maximum number of entries in one AppendEntries."""
 
 
 class Replication(Server):
-    """What the logs hold, and how much of it is committed."""
+    """The part of a server that replicates and commits log entries."""
 
     def _lead(self) -> None:
-        """Figure 2, leaders: what they do upon election."""
+        """Figure 2, leaders: the actions upon election."""
         self.role, self.leader = LEADER, self.name
         self._begin_to_lead()
         self._effects += CancelTimer("election"), SetTimer("heartbeat", HEARTBEAT)
@@ -26,7 +26,7 @@ class Replication(Server):
         # Section 8: a no-op at the start of the term, so that the leader learns which entries are committed
         self._append(Entry(self.term, None))
         self._record("raft.become_leader")
-        # Send initial empty AppendEntries (heartbeat); the no-op follows the answer
+        # Send initial empty AppendEntries (heartbeat). The no-op follows the response.
         for other in self.others:
             self.waiting.add(other)
             self._send(other, first)
@@ -43,11 +43,11 @@ class Replication(Server):
 
     def _entries_from(self, index: int) -> AppendEntries:
         """The AppendEntries that carries the log from an index on."""
-        entries = self.log.since(index, MOST_ENTRIES)
+        entries = self.log.since(index, MAX_ENTRIES)
         return AppendEntries(self.term, index - 1, self.log.term_at(index - 1), entries, self.commit, self.round)
 
     def _append_entries(self, other: str) -> None:
-        """One message to a follower; what it needs next may be in the snapshot only (7)."""
+        """Sends a follower its next entries, or the snapshot if they have been compacted (7)."""
         self.waiting.add(other)
         if self.next[other] > self.log.base:
             self._send(other, self._entries_from(self.next[other]))
@@ -57,7 +57,7 @@ class Replication(Server):
     def _replicate(self) -> None:
         """Figure 2, leaders: if last log index >= nextIndex for a follower, send it the entries from nextIndex on.
 
-        One message at a time is under way to each follower; the heartbeat replaces a lost one.
+        Each follower has at most one message in flight. The heartbeat replaces a lost one.
         """
         last = self.log.last_index
         for other in self.others:
@@ -70,9 +70,9 @@ class Replication(Server):
             self._record()
             self._send(sender, AppendEntriesResponse(self.term, False))
             return
-        self._heard_leader(sender)
+        self._on_leader_contact(sender)
         previous, entries, log = message.prev_log_index, message.entries, self.log
-        if previous < log.base:  # 7: what the snapshot includes is committed, and so the same in the leader's log
+        if previous < log.base:  # 7: the snapshot's entries are committed, so they match the leader's
             entries = entries[log.base - previous :]
             previous = log.base
         elif previous > log.last_index or log.term_at(previous) != message.prev_log_term:  # 2
@@ -83,7 +83,7 @@ class Replication(Server):
             return
         self._store(previous, entries)  # 3 and 4
         match = previous + len(entries)
-        if message.leader_commit > self.commit:  # 5; a late message may know less than this server has committed
+        if message.leader_commit > self.commit:  # 5; a stale message may know less than this server has committed
             self.commit = max(self.commit, min(message.leader_commit, match))
         self._record()
         self._send(sender, AppendEntriesResponse(self.term, True, match=match, round=message.round))
@@ -97,17 +97,17 @@ class Replication(Server):
                 return
 
     def _splice(self, index: int, entries: Sequence[Entry]) -> None:
-        """Entries from an index on give way to others, and so do the configurations among them (6)."""
+        """Replaces the entries from an index on, and the configurations among them (6)."""
         self.log.replace(index, entries)
         self._changed_from = min(self._changed_from or index, index)
         while self.configurations[-1][0] >= index:
             self.configurations.pop()
-        for place, entry in enumerate(entries, index):
+        for position, entry in enumerate(entries, index):
             if isinstance(entry.command, Configuration):
-                self.configurations.append((place, entry.command))
+                self.configurations.append((position, entry.command))
 
     def _hint(self, previous: int) -> int:
-        """Where the leader had better try: it may bypass the whole conflicting term (5.3)."""
+        """The index from which the leader should retry. It may skip the whole conflicting term (5.3)."""
         if previous > self.log.last_index:
             return self.log.last_index + 1
         term = self.log.term_at(previous)
@@ -120,58 +120,59 @@ class Replication(Server):
         self._record()
         if self.role != LEADER or message.term < self.term or sender not in self.next:
             return
-        self._round_answered(sender, message.round)
+        self._on_round_acknowledged(sender, message.round)
         self.waiting.discard(sender)
         if message.success:
-            self._acknowledged(sender, message.match)
+            self._on_acknowledged(sender, message.match)
         elif 0 < message.hint < self.next[sender]:
-            # Without a hint, the follower refused the term of a message sent before this election. One that does not
-            # lead back is a copy of an answer already heeded: to send again for each would multiply messages.
+            # Without a hint, the follower refused the term of a message sent before this election. A hint that does not
+            # lead back is a duplicate, and resending for each would multiply the messages.
             self.next[sender] = message.hint
             self._append_entries(sender)
         self._replicate()
 
-    def _acknowledged(self, sender: str, match: int) -> None:
-        """A follower's log agrees with the leader's up to an index."""
-        match = min(match, self.log.last_index)  # nobody has more, unless committed entries were lost
+    def _on_acknowledged(self, sender: str, match: int) -> None:
+        """Notes that a follower's log matches the leader's up to an index."""
+        match = min(match, self.log.last_index)  # it cannot have more, unless committed entries were lost
         if match > self.match[sender]:
             self.match[sender] = match
             self._advance_commit()
         self.next[sender] = self.match[sender] + 1
-        self._go_on_with_change()
+        self._continue_change()
 
     def _advance_commit(self) -> None:
         """Figure 2, leaders: N > commitIndex, a majority of matchIndex >= N, log[N].term == currentTerm.
 
-        Terms never fall along a log, so that the highest N of a majority decides. In joint consensus, an entry needs
-        majorities of both configurations (6). The leader's own log counts where it votes.
+        Terms never decrease along a log, so only the highest N of a majority needs checking. In joint consensus, an
+        entry needs
+        majorities of both configurations (6). The leader's own log counts if it is a voter.
         """
         index = min(self._stored_by_majority(group) for group in self._deciding_groups())
         if index > self.commit and self._may_commit(index):
             self.commit = index
             self._record("raft.commit")
             self._apply()
-            self._go_on_with_change()
+            self._continue_change()
 
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
-        """The groups of servers of which a majority each has to store an entry; learners are in none (6)."""
+        """The groups in each of which a majority must store an entry. Learners are in none (6)."""
         return self.configuration.groups
 
     def _stored_by_majority(self, group: Sequence[str]) -> int:
         """The highest index up to which a majority of a group has stored the log."""
         copies = sorted([self.match.get(server, 0) for server in group], reverse=True)
-        return copies[self._copies_needed(len(group)) - 1]
+        return copies[self._replicas_needed(len(group)) - 1]
 
-    def _copies_needed(self, servers: int) -> int:
+    def _replicas_needed(self, servers: int) -> int:
         """An entry is committed once it is stored on a majority of the servers (5.3)."""
         return servers // 2 + 1
 
     def _may_commit(self, index: int) -> bool:
-        """Only entries of the leader's own term are committed by counting; earlier ones with them (5.4.2, Figure 8)."""
+        """Only entries of the leader's own term are committed by counting replicas (5.4.2, Figure 8)."""
         return self.log.term_at(index) == self.term
 
     def _apply(self) -> None:
-        """Figure 2, all servers: while commitIndex > lastApplied, apply the next entry; the leader answers (5.3)."""
+        """Figure 2, all servers: while commitIndex > lastApplied, apply the next entry. The leader responds (5.3)."""
         if self.applied == self.commit:
             return
         while self.applied < self.commit:

@@ -1,4 +1,4 @@
-"""The state of a server (Figure 2), how it is made stable and recorded, and what its concerns ask of each other."""
+"""A server's state (Figure 2), how it is persisted and recorded, and the interfaces between its concerns."""
 
 from __future__ import annotations
 
@@ -15,26 +15,26 @@ from reference_impls.workloads.kv_store import Command, KvStore
 
 MILLISECOND = 1_000_000
 ELECTION_TIMEOUT = (150 * MILLISECOND, 300 * MILLISECOND)
-"""Chosen anew for every election (5.2); the paper's own numbers (9.3)."""
+"""The range from which each election timeout is drawn (5.2). These are the paper's numbers (9.3)."""
 HEARTBEAT = 50 * MILLISECOND
-"""Well below the election timeout (5.2, 5.6)."""
+"""The heartbeat interval, well below the election timeout (5.2, 5.6)."""
 
 FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER, LEARNER = "follower", "pre-candidate", "candidate", "leader", "learner"
 
 
 class Server(ABC):
-    """State and recording.
+    """A server's state and its recording.
 
-    A handler first changes the state, then calls `_record`, which makes the change stable and records it, and only
-    then sends what rests on it. So nothing is promised that a crash could undo, and no half-made state is recorded.
+    A handler first changes the state, then calls `_record` to persist and record the change, and only then sends what
+    depends on it. It therefore never promises what a crash could undo, and never records a partial state.
 
     Parameters
     ----------
-    members: the voters of the first configuration.
-    reads: how a read is answered: ``index``, ``lease`` or ``log``.
-    single: whether members change one at a time, and not by joint consensus.
+    members: the voters of the initial configuration.
+    reads: how reads are served: ``index``, ``lease`` or ``log``.
+    single: whether members change one at a time instead of by joint consensus.
     effective: when a configuration is used: ``append`` or ``apply``.
-    compaction: how many entries a server applies, at least, before it takes a snapshot; 0: it takes none.
+    compaction: the minimum number of entries applied between two snapshots, or 0 for no snapshots.
     """
 
     def __init__(
@@ -66,8 +66,8 @@ class Server(ABC):
         self.leader = ""
         self.quiet = False
         self.store = KvStore()
-        # The configurations of the log, each with the index of its entry; the first one is that of the snapshot, or
-        # the one that the cluster began with. `configuration` is in use.
+        # The configurations in the log, each with its index. The first is the snapshot's or the initial one.
+        # `configuration` is the one in use.
         self.configurations: list[tuple[int, Configuration]] = [(0, Configuration(tuple(members)))]
         self.used = 0
         self.configuration = self.configurations[0][1]
@@ -78,21 +78,21 @@ class Server(ABC):
         self.match: dict[str, int] = {}
         self.waiting: set[str] = set()
         self.asked: set[tuple[str, int]] = set()
-        # ... of changes of members, and of a transfer: what is wanted (voters and learners), and who is to lead
+        # Membership changes and transfers: the requested voters and learners, and the requested leader
         self.goal: tuple[tuple[str, ...], tuple[str, ...]] | None = None
         self.transfer = ""
         self.handed_over = False
-        # ... of rounds of heartbeats: which is the latest, when each began, which one each follower has answered, up to
-        # which a majority has; and reads that wait for one
+        # Heartbeat rounds: the latest one, when each started, the latest that each follower and a majority have
+        #     acknowledged, and the reads that wait for one
         self.round = 0
         self.begun: dict[int, int] = {}
-        self.answered: dict[str, int] = {}
+        self.acknowledged: dict[str, int] = {}
         self.confirmed = 0
         self.no_op = 0
         self.confirmed_at = 0
         self.lease_void = False
         self.pending: deque[tuple[Command, int, int]] = deque()
-        # What was last recorded, and what a step still has to record and to do
+        # What was last recorded, and what the current step has yet to record and do
         self._recorded: tuple[str, int, str] = ("", -1, "")
         self._recorded_commit = -1
         self._recorded_configuration: Configuration | None = None
@@ -100,19 +100,19 @@ class Server(ABC):
         self._taken: Snapshot | None = None
         self._effects: list[Effect] = []
 
-    # What the concerns ask of each other
+    # The interfaces between the concerns
 
     @abstractmethod
     def _await_leader(self) -> None:
-        """(Re)starts the election timeout."""
+        """Restarts the election timeout."""
 
     @abstractmethod
-    def _heard_leader(self, leader: str) -> None:
-        """A legitimate leader of the current term has sent something."""
+    def _on_leader_contact(self, leader: str) -> None:
+        """Handles a message from the legitimate leader of the current term."""
 
     @abstractmethod
     def _become_follower(self, term: int) -> None:
-        """Converts to follower in a term; the caller records."""
+        """Converts to follower in a term. The caller records the change."""
 
     @abstractmethod
     def _become_candidate(self, transfer: bool = False) -> None:
@@ -120,17 +120,17 @@ class Server(ABC):
 
     @abstractmethod
     def _lead(self) -> None:
-        """Begins to replicate: the election is won."""
+        """Starts replicating after winning an election."""
 
     def _begin_to_lead(self) -> None:
-        """Figure 2, volatile state on leaders, reinitialised after election; concerns add theirs."""
+        """Figure 2: reinitialises the leader's volatile state after an election. Each concern adds its own."""
         self.next = dict.fromkeys(self.others, self.log.last_index + 1)
         self.match = dict.fromkeys(self.others, 0)
         self.waiting, self.asked = set(), set()
 
     @abstractmethod
     def _append(self, entry: Entry) -> None:
-        """A leader appends to its log."""
+        """Appends to the leader's log."""
 
     @abstractmethod
     def _append_entries(self, other: str) -> None:
@@ -141,12 +141,12 @@ class Server(ABC):
         """Sends every server what it lacks."""
 
     @abstractmethod
-    def _acknowledged(self, sender: str, match: int) -> None:
-        """A follower's log agrees with the leader's up to an index."""
+    def _on_acknowledged(self, sender: str, match: int) -> None:
+        """Notes that a follower's log matches the leader's up to an index."""
 
     @abstractmethod
     def _advance_commit(self) -> None:
-        """A leader commits what it may."""
+        """Advances the leader's commit index as far as is safe."""
 
     @abstractmethod
     def _apply(self) -> None:
@@ -158,31 +158,31 @@ class Server(ABC):
 
     @abstractmethod
     def _compact(self) -> None:
-        """Takes a snapshot where the log has grown enough."""
+        """Takes a snapshot if the log has grown enough."""
 
     @abstractmethod
     def _use_configuration(self) -> None:
-        """The log or the commit index has changed: the configuration in use may be another one."""
+        """Updates the configuration in use after the log or the commit index has changed."""
 
     @abstractmethod
-    def _go_on_with_change(self) -> None:
-        """A leader takes the next step of a change of members, or of a transfer, where it may."""
+    def _continue_change(self) -> None:
+        """Takes the leader's next step of a membership change or a transfer, if it may."""
 
     @abstractmethod
     def _begin_round(self) -> int:
-        """A round of heartbeats begins; returns its number."""
+        """Starts a round of heartbeats, and returns its number."""
 
     @abstractmethod
-    def _round_answered(self, sender: str, number: int) -> None:
-        """A follower still follows, as of a round of heartbeats."""
+    def _on_round_acknowledged(self, sender: str, number: int) -> None:
+        """Notes that a follower has acknowledged a round of heartbeats."""
 
     @abstractmethod
-    def _is_abandoned(self) -> bool:
+    def _lost_majority(self) -> bool:
         """Whether a leader has lost its majority."""
 
     @abstractmethod
     def _answer_reads(self) -> None:
-        """Answers reads that may be answered by now."""
+        """Serves the reads that are ready."""
 
     # Sending
 
@@ -195,9 +195,9 @@ class Server(ABC):
     # Recording
 
     def _record(self, name: str = "") -> None:
-        """Makes stable what changed of the persistent state, and records what changed of all state since the last call.
+        """Persists the changes to the persistent state, and records all changes since the last call.
 
-        Role, term and vote are recorded together: any of them alone would be half a state.
+        Role, term and vote are recorded together, because any one of them alone would be a partial state.
         """
         if self._changed_from or self.commit != self._recorded_commit:
             self._use_configuration()
@@ -227,7 +227,7 @@ class Server(ABC):
         return LEARNER if learns and self.name not in self.configuration.electors else self.role
 
     def _stable_cells(self) -> dict[str, Any]:
-        """Figure 2: currentTerm and votedFor are on stable storage before any answer."""
+        """Figure 2: currentTerm and votedFor are on stable storage before any response."""
         return {"term": self.term, "vote": self.vote}
 
     def _configuration_fields(self) -> dict[str, Any]:
@@ -235,7 +235,7 @@ class Server(ABC):
         return {"raft.voters": self.configuration.voters, "raft.voters_outgoing": self.configuration.outgoing}
 
     def _record_log(self, fields: dict[str, Any], cells: dict[str, Any]) -> None:
-        """A snapshot and the log behind it become stable together."""
+        """Persists a snapshot and the log after it atomically."""
         snapshot, changed = self._taken, self._changed_from
         if snapshot:
             fields["raft.snapshot_index"], fields["raft.snapshot_term"] = snapshot.last_index, snapshot.last_term

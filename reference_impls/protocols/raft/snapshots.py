@@ -9,10 +9,10 @@ from reference_impls.workloads.kv_store import KvStore
 
 
 class Snapshots(Server):
-    """What stands for the beginning of the log."""
+    """The part of a server that takes, sends and installs snapshots."""
 
     def _compact(self) -> None:
-        """7: each server takes snapshots independently, of committed entries only, and discards the log up to there."""
+        """7: each server independently snapshots its committed entries, and discards the log up to there."""
         if not self.compaction or self.applied - self.log.base < self.compaction:
             return
         index = self.applied
@@ -22,7 +22,7 @@ class Snapshots(Server):
         self._record("raft.take_snapshot")
 
     def _keep(self, snapshot: Snapshot) -> None:
-        """The snapshot stands for the log up to its last entry, and its configuration for those up to there."""
+        """Replaces the log and the configurations up to the snapshot's last entry with the snapshot."""
         self.snapshot = self._taken = snapshot
         if not self.log.compact(snapshot.last_index, snapshot.last_term):
             self._changed_from = snapshot.last_index + 1
@@ -34,30 +34,29 @@ class Snapshots(Server):
         self._send(other, InstallSnapshot(self.term, self.snapshot, self.round))
 
     def _on_install_snapshot(self, sender: str, message: InstallSnapshot) -> None:
-        """Figure 13, receiver implementation; the snapshot comes in one piece (2 to 4)."""
+        """Figure 13, receiver implementation. The snapshot arrives in one piece (2 to 4)."""
         if message.term < self.term:  # 1
             self._record()
             self._send(sender, InstallSnapshotResponse(self.term, 0))
             return
-        self._heard_leader(sender)
+        self._on_leader_contact(sender)
         snapshot = message.snapshot
-        if self._is_news(snapshot):
+        if self._is_newer(snapshot):
             self._install(snapshot)
         self._record()
         self._send(sender, InstallSnapshotResponse(self.term, snapshot.last_index, message.round))
 
-    def _is_news(self, snapshot: Snapshot) -> bool:
-        """Whether the snapshot says more than this server knows to be committed: a late one does not, and what it
-        includes is here already."""
+    def _is_newer(self, snapshot: Snapshot) -> bool:
+        """Whether the snapshot goes beyond this server's commit index. A stale one contains nothing new."""
         return snapshot.last_index > self.commit
 
     def _install(self, snapshot: Snapshot) -> None:
-        """5 to 8: keep it; retain what follows its last entry, or discard the log; load the state, and the members."""
+        """5 to 8: save the snapshot, retain or discard the log after it, and load its state and configuration."""
         self._keep(snapshot)
         self._load(snapshot)
 
     def _load(self, snapshot: Snapshot) -> None:
-        """The state machine is what the snapshot says."""
+        """Loads the snapshot into the state machine."""
         self.commit = self.applied = snapshot.last_index
         self.store = KvStore()
         self.store.load(snapshot.values, snapshot.sessions)
@@ -66,8 +65,8 @@ class Snapshots(Server):
         self._record()
         if self.role != LEADER or message.term < self.term or sender not in self.next:
             return
-        self._round_answered(sender, message.round)
+        self._on_round_acknowledged(sender, message.round)
         self.waiting.discard(sender)
         if message.match:
-            self._acknowledged(sender, message.match)
+            self._on_acknowledged(sender, message.match)
         self._replicate()

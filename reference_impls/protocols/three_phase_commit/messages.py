@@ -10,14 +10,14 @@ from reference_impls.protocols.commit_site import About
 
 
 class PreCommit(About):
-    """All have voted yes."""
+    """Announces that all have voted yes."""
 
     EVENT = "commit.pre_commit"
     __slots__ = ()
 
 
 class PreCommitAck(About):
-    """The receiver of PRE-COMMIT knows it."""
+    """Acknowledges a PRE-COMMIT."""
 
     EVENT = "commit.pre_commit_ack"
     __slots__ = ()
@@ -25,7 +25,7 @@ class PreCommitAck(About):
 
 @dataclass(frozen=True, slots=True)
 class Elected(About):
-    """The receiver is the new coordinator."""
+    """Tells the receiver that it is the new coordinator."""
 
     EVENT = "commit.elected"
     participants: tuple[str, ...]
@@ -40,7 +40,7 @@ class StateRequest(About):
 
 @dataclass(frozen=True, slots=True)
 class StateResponse(About):
-    """The answer: aborted, uncertain, committable or committed."""
+    """A site's state: aborted, uncertain, committable or committed."""
 
     EVENT = "commit.state_response"
     state: str
@@ -58,7 +58,7 @@ class DecisionRequest(About):
 
 @dataclass(frozen=True, slots=True)
 class DecisionResponse(About):
-    """The answer: the state, and whether the one asked has crashed as well since it voted."""
+    """A site's state, and whether it too has crashed since it voted."""
 
     EVENT = "commit.decision_response"
     state: str

@@ -1,4 +1,4 @@
-"""Three-phase commit with one rule broken each, for checks to find."""
+"""Mutants of three-phase commit, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -15,21 +15,21 @@ from tracekit.protocols import Mutant
 class CommitBeforeAcks(ThreePhaseCommitNode):
     """Commits as soon as the first pre-commit is acknowledged."""
 
-    def _answered(self, t: Transaction | None, phase: str, sender: str) -> None:
+    def _count_response(self, t: Transaction | None, phase: str, sender: str) -> None:
         if t is not None and t.phase == phase == "acks":
             t.awaited = {sender}
-        super()._answered(t, phase, sender)
+        super()._count_response(t, phase, sender)
 
 
 class SkipPreCommit(ThreePhaseCommitNode):
-    """An elected coordinator that finds somebody committable commits at once."""
+    """An elected coordinator that finds a committable site commits immediately."""
 
     def _some_committable(self, t: Transaction, uncertain: Sequence[str]) -> None:
         self._decide(t, COMMIT, "termination: one is committable")
 
 
 class UncertainCommit(ThreePhaseCommitNode):
-    """An elected coordinator that finds everybody uncertain commits: all that it can ask have voted yes."""
+    """An elected coordinator that finds everybody uncertain commits, since all that it can reach voted yes."""
 
     def _all_uncertain(self, t: Transaction) -> None:
         self._decide(t, COMMIT, "termination: all have voted yes")
@@ -46,11 +46,11 @@ class RecoverAlone(ThreePhaseCommitNode):
 
 
 PRE_COMMITS = Ambush("commit.pre_commit", chance=0.15, down_ns=400 * MILLISECOND, times=20)
-"""Sites crash when they have just become committable: coordinators before they have told everybody."""
+"""Sites crash right after becoming committable, so coordinators crash before they have told everybody."""
 BEGINNINGS = Ambush("commit.begin", chance=0.2, down_ns=400 * MILLISECOND, times=20)
-"""Coordinators crash when they have just begun to ask for votes."""
+"""Coordinators crash right after they start asking for votes."""
 VOTES = Ambush("commit.vote_request", chance=0.1, down_ns=300 * MILLISECOND, times=20)
-"""Participants crash when they have just voted."""
+"""Participants crash right after voting."""
 
 BUGS = by_name(
     Bug(
@@ -93,4 +93,4 @@ BUGS = by_name(
         (VOTES,),
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -32,23 +32,23 @@ from reference_impls.runtime.process import Stable
 from reference_impls.workloads.transactions import Request
 
 GAP = 1_000_000
-"""Between two sends of one message to several sites, which a failure may interrupt."""
+"""The pause between the sends of one broadcast, so that a crash can interrupt it."""
 UNCERTAIN, COMMITTABLE, COMMITTED, ABORTED = "uncertain", "committable", "committed", "aborted"
 DECIDED = {COMMIT: COMMITTED, ABORT: ABORTED}
 
 
 @dataclass
 class Transaction:
-    """What a site knows of a transaction.
+    """What a site knows about a transaction.
 
     Attributes
     ----------
-    up: the participants of which this site knows no failure, in the order in which they become coordinator.
+    up: the participants that this site does not know to have failed, in the order in which they become coordinator.
     recovering: whether this site has crashed since it voted.
-    phase: what this site waits for as the coordinator: votes, acks, states; empty: it does not coordinate.
-    awaited: coordinator: those who have not answered yet.
-    states: coordinator that was elected: what it was told; after a total failure: what the others' logs say.
-    unsent: what is still to be sent of the present round.
+    phase: what it waits for as the coordinator: votes, acks or states. It is empty if it is not coordinating.
+    awaited: on the coordinator, the sites that have not responded yet.
+    states: on an elected coordinator, the reported states. After a total failure, the states in the others' logs.
+    unsent: the messages of the current round that have yet to be sent.
     """
 
     txn: str
@@ -75,24 +75,24 @@ class Transaction:
 
     @property
     def round_ns(self) -> int:
-        """What a message to everybody and the answers to it take at most, with a margin for clocks that run fast."""
+        """The maximum time for a broadcast and its responses, with a margin for fast clocks."""
         return 3 * (2 * DELAY_BOUND + len(self.participants) * GAP) // 2
 
     @property
-    def patience_ns(self) -> int:
-        """What a coordinator that is up needs at most from one message to a participant to the next one."""
+    def coordinator_timeout_ns(self) -> int:
+        """The maximum time between two messages from a live coordinator to a participant."""
         return 5 * self.round_ns // 2
 
 
 class ThreePhaseCommitNode(Site):
-    """One site; of some transactions it is the coordinator, of others a participant."""
+    """One site. It coordinates some transactions and participates in others."""
 
     transactions: dict[str, Transaction]
 
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """The first start, or recovery from the log."""
+        """Starts for the first time, or recovers from the log."""
         self._effects = []
         self.log = list(stable.log)
         self.transactions = {}
@@ -104,7 +104,7 @@ class ThreePhaseCommitNode(Site):
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message from a site or from a client."""
+        """Handles a message from a site or a client."""
         self._effects = []
         if isinstance(message, Request):
             self._on_request(sender, message)
@@ -113,7 +113,7 @@ class ThreePhaseCommitNode(Site):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The next site has its turn in a round of sends; or an answer is overdue."""
+        """Sends the next message of a broadcast, or handles an overdue response."""
         self._effects = []
         what, _, txn = name.partition(" ")
         t = self.transactions[txn]
@@ -124,15 +124,15 @@ class ThreePhaseCommitNode(Site):
         elif t.recovering:
             self._ask(t)
         elif t.phase:
-            self._on_answers_missing(t)
+            self._on_round_timeout(t)
         else:
             self._on_coordinator_silent(t)
         return self._effects
 
-    # Rounds: the coordinator sends a message to several sites and waits for their answers
+    # Rounds: the coordinator sends a message to several sites and waits for their responses
 
     def _round(self, t: Transaction, phase: str, messages: Sequence[tuple[str, Message]]) -> None:
-        """Replaces what is still unsent: whoever was not asked yet gets what is decided instead."""
+        """Starts a round. It replaces unsent messages, so a site that was not asked yet gets the decision instead."""
         t.phase, t.awaited = phase, {site for site, _ in messages}
         t.unsent = list(messages)
         if phase:
@@ -147,17 +147,17 @@ class ThreePhaseCommitNode(Site):
         if t.unsent:
             self._start_timer("send", t.txn, GAP)
 
-    def _on_answers_missing(self, t: Transaction) -> None:
-        """Timeout actions of the coordinator: whoever has not answered has failed."""
+    def _on_round_timeout(self, t: Transaction) -> None:
+        """The coordinator's timeout actions. A site that has not responded has failed."""
         t.up = [site for site in t.up if site not in t.awaited]
         if t.phase == "votes":
             self._decide(t, ABORT, f"no vote from {', '.join(s for s in t.participants if s in t.awaited)}")
         else:
             t.awaited = set()
-            self._on_answered(t)
+            self._on_round_complete(t)
 
-    def _on_answered(self, t: Transaction) -> None:
-        """All operational sites have answered."""
+    def _on_round_complete(self, t: Transaction) -> None:
+        """Continues once all operational sites have responded."""
         if t.phase == "votes":
             self._pre_commit(t, self.others(t.participants))
         elif t.phase == "acks":
@@ -165,18 +165,18 @@ class ThreePhaseCommitNode(Site):
         else:
             self._terminate(t)
 
-    def _answered(self, t: Transaction | None, phase: str, sender: str) -> None:
+    def _count_response(self, t: Transaction | None, phase: str, sender: str) -> None:
         if t is not None and t.phase == phase and sender in t.awaited:
             t.awaited.discard(sender)
             if not t.awaited:
-                self._on_answered(t)
+                self._on_round_complete(t)
 
-    # The first phase is that of two-phase commit
+    # The first phase is the same as in two-phase commit
 
     def _on_request(self, client: str, message: Request) -> None:
-        """The coordinator sends VOTE-REQ to all participants. Its own vote it casts at once."""
+        """The coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
         if message.txn in self.transactions:
-            return  # the request has come twice
+            return  # a duplicate request
         participants, keys = self.sites(message.keys), self.share(message.keys, self.name)
         t = Transaction(message.txn, self.name, participants, keys, client=client)
         self.transactions[t.txn] = t
@@ -196,13 +196,13 @@ class ThreePhaseCommitNode(Site):
         ]
         self._round(t, "votes", asked)
         if not asked:
-            self._on_answered(t)
+            self._on_round_complete(t)
 
     def _on_vote_request(self, sender: str, message: VoteRequest) -> None:
-        """Yes, or no and abort."""
+        """Votes yes, or votes no and aborts."""
         t = self.transactions.get(message.txn)
         if t is not None:
-            if t.state == ABORTED:  # told or asked of it by others, before the coordinator's request came
+            if t.state == ABORTED:  # another site told it or asked it before the coordinator's request arrived
                 self._send(sender, Vote(t.txn, NO))
             return
         t = self.transactions[message.txn] = Transaction(message.txn, sender, message.participants, message.keys)
@@ -219,7 +219,7 @@ class ThreePhaseCommitNode(Site):
     def _on_vote(self, sender: str, message: Vote) -> None:
         t = self.transactions.get(message.txn)
         if t is None or t.phase != "votes" or message.vote == YES:
-            self._answered(t, "votes", sender)
+            self._count_response(t, "votes", sender)
         else:
             t.refused.add(sender)
             self._decide(t, ABORT)
@@ -232,7 +232,7 @@ class ThreePhaseCommitNode(Site):
             self._become_committable(t, "commit.pre_commit")
         self._round(t, "acks", [(site, PreCommit(t.txn)) for site in uncertain])
         if not uncertain:
-            self._on_answered(t)
+            self._on_round_complete(t)
 
     def _become_committable(self, t: Transaction, name: str = "") -> None:
         t.state = COMMITTABLE
@@ -240,7 +240,7 @@ class ThreePhaseCommitNode(Site):
         self._note(t.txn, name, committable=True)
 
     def _on_pre_commit(self, sender: str, message: PreCommit) -> None:
-        """A process that is recovering does not act on it: its state is what others may count on."""
+        """Becomes committable. A recovering process does not, because others may rely on its state."""
         t = self.transactions.get(message.txn)
         if t is None or t.decided or t.recovering:
             return
@@ -250,50 +250,50 @@ class ThreePhaseCommitNode(Site):
         self._send(sender, PreCommitAck(t.txn))
 
     def _on_pre_commit_ack(self, sender: str, message: PreCommitAck) -> None:
-        self._answered(self.transactions.get(message.txn), "acks", sender)
+        self._count_response(self.transactions.get(message.txn), "acks", sender)
 
     # The third phase
 
     def _decide(self, t: Transaction, decision: str, reason: str = "") -> None:
-        """The coordinator decides, and tells all who do not know it. Messages are not lost: there are no answers."""
+        """The coordinator decides and tells all that do not know. Messages are never lost, so there are no acks."""
         self._write(Record(decision, t.txn))
         t.state = DECIDED[decision]
         self._note(t.txn, "commit.decide", decision=decision, reason=reason)
         self.locks.release(t.keys, t.txn)
-        told = [site for site in self.others(t.participants) if site not in t.refused]
-        self._round(t, "", [(site, Decision(t.txn, decision)) for site in told])
+        recipients = [site for site in self.others(t.participants) if site not in t.refused]
+        self._round(t, "", [(site, Decision(t.txn, decision)) for site in recipients])
         self._answer(t.client, t.txn, decision)
 
     def _on_decision(self, sender: str, message: Decision) -> None:
-        t = self.transactions.get(message.txn) or self._unheard(message.txn)
+        t = self.transactions.get(message.txn) or self._get_or_create(message.txn)
         if not t.decided:
             self._adopt(t, message.decision)
 
     def _adopt(self, t: Transaction, decision: str, **fields: Any) -> None:
-        """Decides, as part of what has just arrived."""
+        """Decides, and records that as part of the current event."""
         t.state, t.phase, t.unsent = DECIDED[decision], "", []
         self._write(Record(decision, t.txn))
         self._note(t.txn, decision=decision, **fields)
         self.locks.release(t.keys, t.txn)
         self._stop_timer("wait", t.txn)
 
-    def _unheard(self, txn: str, participants: tuple[str, ...] = ()) -> Transaction:
-        """A transaction that this site has not voted on."""
+    def _get_or_create(self, txn: str, participants: tuple[str, ...] = ()) -> Transaction:
+        """Gets a transaction, creating it if this site has not voted on it."""
         return self.transactions.setdefault(txn, Transaction(txn, "", participants))
 
     def _abort_before_voting(self, txn: str, participants: tuple[str, ...] = ()) -> Transaction:
-        """A process that has not voted may decide abort: nobody can be committable without its vote."""
-        t = self._unheard(txn, participants)
+        """A process that has not voted may abort, because nobody can be committable without its vote."""
+        t = self._get_or_create(txn, participants)
         self._adopt(t, ABORT, reason="asked about it before it has voted")
         return t
 
-    # Termination protocol: the operational processes elect a new coordinator, which decides by their states
+    # Termination protocol: the operational processes elect a new coordinator, which decides from their states
 
     def _await_coordinator(self, t: Transaction) -> None:
-        self._start_timer("wait", t.txn, t.patience_ns)
+        self._start_timer("wait", t.txn, t.coordinator_timeout_ns)
 
     def _on_coordinator_silent(self, t: Transaction) -> None:
-        """Timeout action of a participant: the coordinator has failed, the next one in the order takes its place."""
+        """A participant's timeout action. The coordinator has failed, and the next site in the order replaces it."""
         t.up = [site for site in t.up if site != t.coordinator]
         t.coordinator = t.up[0]
         self._note(t.txn, "commit.terminate")
@@ -311,14 +311,14 @@ class ThreePhaseCommitNode(Site):
             self._take_over(t)
 
     def _take_over(self, t: Transaction) -> None:
-        """The new coordinator asks for states. Those before it in the order have failed, else it were not elected."""
+        """The new coordinator asks for states. All sites before it have failed, or it would not have been elected."""
         t.coordinator = self.name
         t.up = t.up[t.up.index(self.name) :]
         t.states = {self.name: t.state}
         asked = [(site, StateRequest(t.txn)) for site in self.others(t.up)]
         self._round(t, "states", asked)
         if not asked:
-            self._on_answered(t)
+            self._on_round_complete(t)
 
     def _on_state_request(self, sender: str, message: StateRequest) -> None:
         t = self.transactions.get(message.txn) or self._abort_before_voting(message.txn)
@@ -335,10 +335,10 @@ class ThreePhaseCommitNode(Site):
         t = self.transactions.get(message.txn)
         if t is not None and t.phase == "states":
             t.states[sender] = message.state
-            self._answered(t, "states", sender)
+            self._count_response(t, "states", sender)
 
     def _terminate(self, t: Transaction) -> None:
-        """The termination rules, on the states of all operational processes."""
+        """Applies the termination rules to the states of all operational processes."""
         states = {site: state for site, state in t.states.items() if site in t.up}
         if ABORTED in states.values():  # TR1
             self._decide(t, ABORT, "termination: one has aborted")
@@ -350,17 +350,17 @@ class ThreePhaseCommitNode(Site):
             self._some_committable(t, [site for site in self.others(states) if states[site] == UNCERTAIN])
 
     def _all_uncertain(self, t: Transaction) -> None:
-        """TR3: abort. Nobody has committed: whoever does knows that all operational processes are committable."""
+        """TR3: abort. Nobody has committed, since that requires all operational processes to be committable."""
         self._decide(t, ABORT, "termination: all are uncertain")
 
     def _some_committable(self, t: Transaction, uncertain: Sequence[str]) -> None:
-        """TR4: first PRE-COMMIT to those that are uncertain, then commit; this coordinator may fail as well."""
+        """TR4: send PRE-COMMIT to the uncertain sites before committing, because this coordinator may fail too."""
         self._pre_commit(t, uncertain)
 
     # Recovery
 
     def _read_log(self) -> None:
-        """What the log tells of each transaction."""
+        """Rebuilds each transaction's state from the log."""
         for record in self.log:
             txn = record.txn
             if record.kind in ("start", YES):
@@ -368,10 +368,10 @@ class ThreePhaseCommitNode(Site):
             elif record.kind == "pre-commit":
                 self.transactions[txn].state = COMMITTABLE
             else:
-                self._unheard(txn).state = DECIDED[record.kind]
+                self._get_or_create(txn).state = DECIDED[record.kind]
 
     def _recover(self, t: Transaction) -> None:
-        """The others may have decided without it: it asks them, the former coordinator as well."""
+        """Asks the others, including the former coordinator, because they may have decided without this site."""
         t.recovering = True
         self.locks.take(t.keys, t.txn)
         self._note(t.txn, "commit.terminate")
@@ -380,7 +380,7 @@ class ThreePhaseCommitNode(Site):
     def _ask(self, t: Transaction) -> None:
         for site in self.others(t.participants):
             self._send(site, DecisionRequest(t.txn))
-        self._start_timer("wait", t.txn, t.patience_ns)
+        self._start_timer("wait", t.txn, t.coordinator_timeout_ns)
         self._after_total_failure(t)
 
     def _on_decision_request(self, sender: str, message: DecisionRequest) -> None:
@@ -398,9 +398,9 @@ class ThreePhaseCommitNode(Site):
             self._after_total_failure(t)
 
     def _after_total_failure(self, t: Transaction) -> None:
-        """All have crashed since they voted, and all are back, the last one to fail among them.
+        """Decides once all participants have crashed and recovered, which includes the last one to fail.
 
-        Their states do not change any more but to a decision, so all that decide now decide the same.
+        Their states can now change only to a decision, so all sites that decide here decide the same.
         """
         if set(self.others(t.participants)) <= set(t.states):
             committable = COMMITTABLE in (t.state, *t.states.values())

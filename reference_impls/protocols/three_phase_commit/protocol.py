@@ -1,4 +1,4 @@
-"""Three-phase commit as tracekit offers it: its promises, its faults, its mutants, its clients."""
+"""The design of three-phase commit: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ DESIGN = Design(
     node=ThreePhaseCommitNode,
     workload=TransactionWorkload,
     bugs=BUGS,
-    # No loss, no partition, nothing that delays beyond the bound: a timeout has to mean a failure (7.5)
+    # A timeout must mean a failure (7.5), so no message may be lost, partitioned or delayed beyond the bound.
     tolerates=("duplication", "reordering", "crash", "clock-drift", "clock-step"),
     networks=("sync",),
     f=lambda nodes: nodes,

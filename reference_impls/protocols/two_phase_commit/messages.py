@@ -10,7 +10,7 @@ from reference_impls.protocols.commit_site import About
 
 
 class Ack(About):
-    """The decision has arrived: the coordinator need not tell it again."""
+    """Acknowledges the decision, so that the coordinator need not resend it."""
 
     EVENT = "commit.ack"
     __slots__ = ()
@@ -25,7 +25,7 @@ class DecisionRequest(About):
 
 @dataclass(frozen=True, slots=True)
 class DecisionResponse(About):
-    """The answer of one that knows the decision; one that is uncertain itself cannot help and is silent."""
+    """The response of a site that knows the decision. An uncertain site cannot help and stays silent."""
 
     EVENT = "commit.decision_response"
     decision: str

@@ -1,4 +1,4 @@
-"""Two-phase commit with one rule broken each, for checks to find."""
+"""Mutants of two-phase commit, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from tracekit.protocols import Mutant
 
 
 class CommitOnTimeout(TwoPhaseCommitNode):
-    """Takes silence for a yes: commits with the votes that have come."""
+    """Treats silence as a yes, and commits with the votes that have arrived."""
 
     def _on_votes_timeout(self, t: Transaction) -> None:
         self._decide(t, COMMIT, "nobody has voted no")
 
 
 class ChangeVote(TwoPhaseCommitNode):
-    """Votes anew each time that it is asked. The keys are locked the second time: by the transaction itself."""
+    """Votes afresh each time it is asked. The second time, it conflicts with the transaction's own locks."""
 
     def _vote_again(self, t: Transaction) -> None:
         if t.decision:
@@ -28,21 +28,21 @@ class ChangeVote(TwoPhaseCommitNode):
 
 
 class ForgetDecision(TwoPhaseCommitNode):
-    """Tells its decision before it is in the log, and never writes it there."""
+    """Announces its decision without ever logging it."""
 
     def _log_decision(self, t: Transaction) -> None:
         pass
 
 
 class ForgetVote(TwoPhaseCommitNode):
-    """Votes yes without writing it to the log: after a crash it believes that it has not voted."""
+    """Votes yes without logging it, so after a crash it believes that it has not voted."""
 
     def _log_vote(self, t: Transaction) -> None:
         pass
 
 
 class HeuristicAbort(TwoPhaseCommitNode):
-    """An uncertain participant that has waited too long aborts, to get its locks free."""
+    """An uncertain participant that has waited too long aborts, to free its locks."""
 
     def _terminate(self, t: Transaction, name: str) -> None:
         if t.asked:
@@ -58,17 +58,17 @@ class WaitForCoordinator(TwoPhaseCommitNode):
         pass
 
 
-class FaintHeart(TwoPhaseCommitNode):
-    """Aborts when it had to ask for votes again, though all have come in the end."""
+class AbortAfterRetry(TwoPhaseCommitNode):
+    """Aborts if it had to ask for votes again, although all of them eventually arrived."""
 
     def _all_voted_yes(self, t: Transaction) -> None:
         self._decide(t, COMMIT if t.asked == 1 else ABORT)
 
 
 DECISIONS = Ambush("commit.decide", chance=0.3, down_ns=150 * MILLISECOND, times=10)
-"""Coordinators crash when they have just decided."""
+"""Coordinators crash right after deciding."""
 VOTES = Ambush("commit.vote_request", chance=0.1, down_ns=150 * MILLISECOND, times=20)
-"""Participants crash when they have just voted."""
+"""Participants crash right after voting."""
 
 BUGS = by_name(
     Bug(
@@ -129,8 +129,8 @@ BUGS = by_name(
             "the decision is commit if all have voted yes and nothing fails (AC4)",
             "atomic-commit.commit-when-possible",
         ),
-        FaintHeart,
+        AbortAfterRetry,
         ("reordering",),
     ),
 )
-"""Every bug by its mutant's name."""
+"""The bugs, by mutant name."""

@@ -33,16 +33,16 @@ DECISION_TIMEOUT = 100 * MILLISECOND
 
 @dataclass
 class Transaction:
-    """What a site knows of a transaction. It is uncertain from its yes vote until it decides (7.4).
+    """What a site knows about a transaction. The site is uncertain from its yes vote until it decides (7.4).
 
     Attributes
     ----------
-    keys: those that the transaction writes here.
-    vote: this site's own; empty: none was asked for.
-    decision: empty: none yet.
-    wanted: coordinator: all keys.
-    votes, asked: coordinator: the votes that have arrived, and how many times it has asked for them.
-    acknowledged: coordinator: who has the decision.
+    keys: the keys that the transaction writes here.
+    vote: this site's vote, or empty if it has not been asked.
+    decision: the decision, or empty if it is not known yet.
+    wanted: on the coordinator, all keys of the transaction.
+    votes, asked: on the coordinator, the votes that have arrived and how many times it has asked for them.
+    acknowledged: on the coordinator, the sites that have acknowledged the decision.
     """
 
     txn: str
@@ -59,14 +59,14 @@ class Transaction:
 
 
 class TwoPhaseCommitNode(Site):
-    """One site; of some transactions it is the coordinator, of others a participant."""
+    """One site. It coordinates some transactions and participates in others."""
 
     transactions: dict[str, Transaction]
 
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """The first start, or recovery from the log (7.4)."""
+        """Starts for the first time, or recovers from the log (7.4)."""
         self._effects = []
         self.log = list(stable.log)
         self.transactions = {}
@@ -78,7 +78,7 @@ class TwoPhaseCommitNode(Site):
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A message from a site or from a client."""
+        """Handles a message from a site or a client."""
         self._effects = []
         if isinstance(message, Request):
             self._on_request(sender, message)
@@ -87,7 +87,7 @@ class TwoPhaseCommitNode(Site):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Timeout actions (7.4): a coordinator waits for votes, or a participant for the decision."""
+        """The timeout actions (7.4) of a coordinator that awaits votes, or a participant that awaits the decision."""
         self._effects = []
         what, _, txn = name.partition(" ")
         t = self.transactions[txn]
@@ -102,9 +102,9 @@ class TwoPhaseCommitNode(Site):
     # The coordinator
 
     def _on_request(self, client: str, message: Request) -> None:
-        """Step 1: the coordinator sends VOTE-REQ to all participants. Its own vote it casts at once."""
+        """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote immediately."""
         if message.txn in self.transactions:
-            return  # the request has come twice
+            return  # a duplicate request
         participants, keys = self.sites(message.keys), self.share(message.keys, self.name)
         t = Transaction(message.txn, self.name, participants, keys, client=client, wanted=message.keys)
         self.transactions[t.txn] = t
@@ -133,19 +133,19 @@ class TwoPhaseCommitNode(Site):
     def _on_vote(self, sender: str, message: Vote) -> None:
         t = self.transactions.get(message.txn)
         if t is None or t.coordinator != self.name or t.decision:
-            return  # it has decided: who voted late learns it by DECISION or asks for it
+            return  # already decided; a late voter gets the DECISION or asks for it
         t.votes[sender] = message.vote
         self._count_votes(t)
 
     def _count_votes(self, t: Transaction) -> None:
-        """Step 3: COMMIT if all have voted yes, the coordinator among them; ABORT as soon as one has voted no."""
+        """Step 3: COMMIT if all have voted yes, including the coordinator. ABORT as soon as one has voted no."""
         if NO in t.votes.values():
             self._decide(t, ABORT)
         elif len(t.votes) == len(t.participants):
             self._all_voted_yes(t)
 
     def _all_voted_yes(self, t: Transaction) -> None:
-        """AC4: then, and if nothing fails, the decision is commit."""
+        """AC4: if all vote yes and nothing fails, the decision is commit."""
         self._decide(t, COMMIT)
 
     def _on_votes_timeout(self, t: Transaction) -> None:
@@ -157,25 +157,25 @@ class TwoPhaseCommitNode(Site):
             self._decide(t, ABORT, f"no vote from {', '.join(silent)}")
 
     def _decide(self, t: Transaction, decision: str, reason: str = "") -> None:
-        """The commit record is in the log before the first COMMIT is sent (7.4): there the decision is made."""
+        """Decides. The commit record is the commit point, and is logged before the first COMMIT is sent (7.4)."""
         t.decision = decision
         self._log_decision(t)
         self._note(t.txn, "commit.decide", decision=decision, reason=reason)
         self.locks.release(t.keys, t.txn)
         self._stop_timer("votes", t.txn)
-        self._tell(t)
+        self._announce(t)
         self._answer(t.client, t.txn, decision)
 
     def _log_decision(self, t: Transaction) -> None:
         self._write(Record(t.decision, t.txn))
 
-    def _tell(self, t: Transaction) -> None:
-        """Who voted no has decided already and is not told."""
-        for site in self._to_be_told(t):
+    def _announce(self, t: Transaction) -> None:
+        """Sends the decision. Sites that voted no have already decided, and are skipped."""
+        for site in self._recipients(t):
             self._send(site, Decision(t.txn, t.decision))
         self._end_if_all_know(t)
 
-    def _to_be_told(self, t: Transaction) -> list[str]:
+    def _recipients(self, t: Transaction) -> list[str]:
         return [site for site in self.others(t.participants) if t.votes.get(site) != NO]
 
     def _on_ack(self, sender: str, message: Ack) -> None:
@@ -185,8 +185,8 @@ class TwoPhaseCommitNode(Site):
             self._end_if_all_know(t)
 
     def _end_if_all_know(self, t: Transaction) -> None:
-        """Nobody will have to be told again (7.4, garbage collection)."""
-        if t.acknowledged.issuperset(self._to_be_told(t)):
+        """Writes the end record once nobody needs the decision again (7.4, garbage collection)."""
+        if t.acknowledged.issuperset(self._recipients(t)):
             self._write(Record("end", t.txn))
 
     # The participant
@@ -203,7 +203,7 @@ class TwoPhaseCommitNode(Site):
         self._send(sender, Vote(t.txn, t.vote))
 
     def _vote(self, t: Transaction, conflict: str) -> None:
-        """A process has one vote and keeps to it (7.3)."""
+        """Casts the process's one and only vote (7.3)."""
         if conflict:
             t.vote = NO
             self._adopt(t, ABORT, vote=NO, reason=conflict)
@@ -215,7 +215,7 @@ class TwoPhaseCommitNode(Site):
         self._start_timer("decision", t.txn, DECISION_TIMEOUT)
 
     def _vote_again(self, t: Transaction) -> None:
-        """As it did before; or no, if it has aborted since another one asked it for the decision."""
+        """Keeps its earlier vote. If it aborted without voting because another site asked, it votes no."""
         if not t.vote:
             t.vote = NO
             self._note(t.txn, vote=NO, reason="it has aborted")
@@ -224,27 +224,27 @@ class TwoPhaseCommitNode(Site):
         self._write(Record(YES, t.txn, t.coordinator, t.participants, t.keys))
 
     def _on_decision(self, sender: str, message: Decision) -> None:
-        """Step 4: decides as the message says, and acknowledges. It may never have been asked for its vote."""
-        t = self.transactions.get(message.txn) or self._unheard(message.txn, sender)
+        """Step 4: adopts the decision and acknowledges it. The site may never have been asked for its vote."""
+        t = self.transactions.get(message.txn) or self._get_or_create(message.txn, sender)
         if not t.decision:
             self._adopt(t, message.decision)
         self._send(sender, Ack(t.txn))
 
     def _adopt(self, t: Transaction, decision: str, name: str = "", **fields: Any) -> None:
-        """Decides, as part of what has just arrived."""
+        """Decides, and records that as part of the current event."""
         t.decision = decision
         self._write(Record(decision, t.txn))
         self._note(t.txn, name, decision=decision, **fields)
         self.locks.release(t.keys, t.txn)
         self._stop_timer("decision", t.txn)
 
-    def _unheard(self, txn: str, coordinator: str) -> Transaction:
+    def _get_or_create(self, txn: str, coordinator: str) -> Transaction:
         return self.transactions.setdefault(txn, Transaction(txn, coordinator, ()))
 
     # Cooperative termination (7.4)
 
     def _terminate(self, t: Transaction, name: str) -> None:
-        """An uncertain process may not decide alone: it asks everybody, and is blocked as long as nobody can answer."""
+        """An uncertain process may not decide alone. It asks everybody, and blocks until one of them knows."""
         t.asked += 1
         if name:
             self._note(t.txn, name)
@@ -253,10 +253,10 @@ class TwoPhaseCommitNode(Site):
         self._start_timer("decision", t.txn, DECISION_TIMEOUT)
 
     def _on_decision_request(self, sender: str, message: DecisionRequest) -> None:
-        """1. It has decided: it says so. 2. It has not voted: it aborts and says so. 3. It is uncertain: no help."""
+        """Responds with the decision, after aborting if it has not voted. An uncertain site stays silent."""
         t = self.transactions.get(message.txn)
         if t is None:
-            t = self._unheard(message.txn, "")
+            t = self._get_or_create(message.txn, "")
             self._adopt(t, ABORT, reason="asked for the decision before it has voted")
         if t.decision:
             self._send(sender, DecisionResponse(t.txn, t.decision))
@@ -269,7 +269,7 @@ class TwoPhaseCommitNode(Site):
     # Recovery (7.4)
 
     def _read_log(self) -> set[str]:
-        """What the log tells of each transaction; returns those that nobody has to be told of again."""
+        """Rebuilds each transaction's state from the log, and returns the transactions that have an end record."""
         ended = set()
         for record in self.log:
             txn = record.txn
@@ -280,15 +280,15 @@ class TwoPhaseCommitNode(Site):
             elif record.kind == "end":
                 ended.add(txn)
             else:
-                t = self._unheard(txn, "")
+                t = self._get_or_create(txn, "")
                 t.decision, t.vote = record.kind, t.vote or NO
         return ended
 
     def _recover(self, t: Transaction) -> None:
-        """A coordinator that has not decided aborts; one that has tells it again. An uncertain participant asks."""
+        """An undecided coordinator aborts, and a decided one resends its decision. An uncertain participant asks."""
         if t.coordinator == self.name:
             if t.decision:
-                self._tell(t)
+                self._announce(t)
             else:
                 self._decide(t, ABORT, "restarted before it had decided")
         elif not t.decision:

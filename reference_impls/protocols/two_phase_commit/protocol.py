@@ -1,4 +1,4 @@
-"""Two-phase commit as tracekit offers it: its promises, its faults, its mutants, its clients."""
+"""The design of two-phase commit: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ DESIGN = Design(
     workload=TransactionWorkload,
     bugs=BUGS,
     tolerates=tuple(fault for fault in FAULTS if fault != "disk-loss"),
-    f=lambda nodes: nodes,  # any number may be down at one time: the others wait
+    f=lambda nodes: nodes,  # any number may be down at once, and the others wait
     transports=("sim", "tcp"),
     quiescent=True,
     default_nodes=4,

@@ -26,10 +26,10 @@ from reference_impls.workloads.store_messages import Response
 
 RETRY = 60 * MILLISECOND
 TRIES = 5
-"""A transaction aborts if a call was sent so often without an answer. Only its outcome is sent for ever."""
+"""A transaction aborts after a call was sent this many times without a response. Outcomes are resent forever."""
 
 Procedure = Generator[dict[str, Call], list[Any], Any]
-"""Yields calls by the node that each goes to, and is resumed with their results when all have come."""
+"""Yields calls by destination node, and is resumed with their results once all have arrived."""
 
 
 class Decision(NamedTuple):
@@ -52,12 +52,12 @@ class Round:
 
     @property
     def decided(self) -> bool:
-        """Whether the calls only tell the outcome."""
+        """Whether the calls only announce the outcome."""
         return any(isinstance(call, Finish) for call in self.calls.values())
 
 
 class Coordinator:
-    """The transactions that clients sent to one node. A timer has the name of its transaction."""
+    """Coordinates the transactions that clients sent to one node. Each timer is named after its transaction."""
 
     def __init__(self, members: Sequence[str], disk: Disk, effects: list[Effect]) -> None:
         self.members, self.oracle, self.disk, self.effects = members, members[0], disk, effects
@@ -82,7 +82,7 @@ class Coordinator:
             self.effects.append(Reply(command.client, self.decisions[txn].response))
 
     def on_answer(self, sender: str, answer: Answer | Refusal) -> None:
-        """Goes on when all calls of the round are answered, and aborts when one is refused."""
+        """Resumes the transaction once all calls of the round have returned, and aborts it if one is refused."""
         txn = answer.call.txn
         current = self.rounds.get(txn)
         if current is None or current.calls.get(sender) != answer.call:
@@ -96,7 +96,7 @@ class Coordinator:
             self._run(txn, current.procedure, current.results)
 
     def on_timer(self, txn: str) -> None:
-        """Calls again, or gives up."""
+        """Retries the calls, or gives up."""
         if self.rounds[txn].tries < TRIES or self.rounds[txn].decided:
             self._call(txn)
         else:
@@ -130,7 +130,7 @@ class Coordinator:
         return start
 
     def _finish(self, txn: str) -> Procedure:
-        """The client need not wait for the shards: their locks hold back whoever would miss the writes."""
+        """Announces the outcome. The client need not wait for the shards, whose locks block stale reads."""
         decision = self.decisions[txn]
         self.effects.append(Reply(decision.client, decision.response))
         yield dict.fromkeys(decision.shards, Finish(txn, decision.commit))
@@ -158,5 +158,5 @@ class Coordinator:
 
 
 def _span(key: int | list[int]) -> Span:
-    """The keys of a step: one, or the range of a scan."""
+    """The keys of a step: a single key, or the range of a scan."""
     return Span(key, key) if isinstance(key, int) else Span(*key)

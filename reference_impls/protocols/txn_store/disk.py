@@ -18,11 +18,11 @@ class Disk:
             self._apply(*change)
 
     def table(self, name: str) -> dict[Any, Any]:
-        """For reading; it shows later changes too. Rows stand in the order in which they were first put."""
+        """A live view of a table, for reading. Rows are in insertion order."""
         return self.tables.setdefault(name, {})
 
     def put(self, table: str, key: Any, row: Any) -> None:
-        """Sets a row; None deletes it."""
+        """Sets a row. None deletes it."""
         self._apply(table, key, row)
         self.length += 1
         self.effects.append(Persist({}, self.length, [(table, key, row)]))

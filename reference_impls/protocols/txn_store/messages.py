@@ -1,4 +1,4 @@
-"""What a coordinator asks of the oracle and of the shards. Each call may be lost, late or repeated."""
+"""A coordinator's calls to the oracle and the shards. Each may be lost, delayed or duplicated."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ class Span(NamedTuple):
 
     @property
     def keys(self) -> range:
-        """All of them, whether they have a value or not."""
+        """All keys in the span, whether or not they have a value."""
         return range(self.low, self.high + 1)
 
 
 def overlap(reads: Iterable[Span], writes: Rows) -> bool:
-    """Whether something is written that is read."""
+    """Whether any written key is in a span that is read."""
     return any(key in span.keys for span in reads for key, _ in writes)
 
 
 @dataclass(frozen=True, slots=True)
 class Begin(Named):
-    """To the oracle. Answer: the timestamp at which the transaction starts."""
+    """Asks the oracle for the transaction's start timestamp."""
 
     EVENT = "txn-store.begin"
     txn: str
@@ -39,7 +39,7 @@ class Begin(Named):
 
 @dataclass(frozen=True, slots=True)
 class Read(Named):
-    """To a shard. Answer: its rows in the span."""
+    """Asks a shard for its rows in the span."""
 
     EVENT = "txn-store.read"
     txn: str
@@ -49,7 +49,7 @@ class Read(Named):
 
 @dataclass(frozen=True, slots=True)
 class Prepare(Named):
-    """To a shard: lock these keys, and keep the values ready."""
+    """Asks a shard to lock these keys and stage their values."""
 
     EVENT = "txn-store.prepare"
     txn: str
@@ -59,7 +59,7 @@ class Prepare(Named):
 
 @dataclass(frozen=True, slots=True)
 class Certify(Named):
-    """To the oracle, when all shards are prepared. Answer: the timestamp at which the transaction commits."""
+    """Asks the oracle for the commit timestamp, once all shards are prepared."""
 
     EVENT = "txn-store.certify"
     txn: str
@@ -70,7 +70,7 @@ class Certify(Named):
 
 @dataclass(frozen=True, slots=True)
 class Finish(Named):
-    """To a shard: the transaction committed at this timestamp; None: it aborted."""
+    """Tells a shard that the transaction committed at this timestamp, or aborted if it is None."""
 
     EVENT = "txn-store.finish"
     txn: str
@@ -82,7 +82,7 @@ Call = Begin | Read | Prepare | Certify | Finish
 
 @dataclass(frozen=True, slots=True)
 class Answer(Named):
-    """The call was carried out."""
+    """The call succeeded."""
 
     EVENT = "txn-store.answer"
     call: Call
@@ -91,7 +91,7 @@ class Answer(Named):
 
 @dataclass(frozen=True, slots=True)
 class Refusal(Named):
-    """The call conflicts with another transaction: abort."""
+    """The call conflicts with another transaction, so its own must abort."""
 
     EVENT = "txn-store.refusal"
     call: Call

@@ -1,4 +1,4 @@
-"""The transactional store with one rule broken each, for checks to find."""
+"""Mutants of the transactional store, each with one rule broken."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class WriteSkew(Certifier):
 
 
 class ReadUncommitted(LockingShard):
-    """Takes a prepared write for committed, although another shard may refuse its transaction."""
+    """Treats a prepared write as committed, although another shard may refuse its transaction."""
 
     def _read(self, call: Read) -> Outcome:
         prepared = [row for other in self._conflicts(call) for row in other.writes if row[0] in call.span.keys]
@@ -44,7 +44,7 @@ class FracturedRead(SnapshotShard):
 
 
 class StaleSnapshot(Coordinator):
-    """Saves a call to the oracle: starts at the timestamp of the transaction before, if that committed."""
+    """Saves a call to the oracle by starting at the previous transaction's commit timestamp, if it has one."""
 
     def _begin(self, txn: str) -> Procedure:
         before = next((decision for other, decision in reversed(self.decisions.items()) if other != txn), None)
@@ -52,7 +52,7 @@ class StaleSnapshot(Coordinator):
 
 
 class Phantom(LockingShard):
-    """A scan locks the rows that it finds, and not the gaps between them."""
+    """A scan locks the rows that it finds, but not the gaps between them."""
 
     def _protected(self, span: Span) -> tuple[Span, ...]:
         return (span,) if span.low == span.high else tuple(Span(key, key) for key, _ in self._rows(span))

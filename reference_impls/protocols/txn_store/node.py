@@ -1,4 +1,4 @@
-"""A node of the store: hands each message to its coordinator, its shard or its oracle."""
+"""A node of the store. It dispatches each message to its coordinator, its shard or its oracle."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ CONTROLS: Mapping[str, tuple[type[Shard], type[Oracle]]] = {
 
 
 class StoreNode:
-    """One incarnation. control: one of `CONTROLS`. variant: a subclass of one part, which takes its place."""
+    """One incarnation. `control` is a key of `CONTROLS`, and `variant` is a subclass that replaces one part."""
 
     def __init__(
         self, name: str, members: Sequence[str], random: Random, control: str, variant: type | None = None
@@ -47,7 +47,7 @@ class StoreNode:
         return self._flush()
 
     def on_message(self, now_ns: int, sender: str, message: Any) -> Sequence[Effect]:
-        """A request of a client, a call of a coordinator, or the answer to one."""
+        """Handles a client's request, a coordinator's call, or the response to a call."""
         match message:
             case Request():
                 self.coordinator.on_request(message.command)
@@ -64,7 +64,7 @@ class StoreNode:
         return self._flush()
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """A call of the coordinator has no answer yet."""
+        """Handles the timeout of a coordinator's call."""
         self.coordinator.on_timer(name)
         return self._flush()
 

@@ -10,7 +10,7 @@ from reference_impls.protocols.txn_store.messages import Answer, Begin, Certify,
 
 
 class Oracle:
-    """Answers every call with a timestamp that is greater than all before."""
+    """Responds to every call with a timestamp that is greater than all earlier ones."""
 
     def __init__(self, disk: Disk) -> None:
         self.disk = disk
@@ -26,7 +26,7 @@ class Oracle:
 
 
 class Certified(NamedTuple):
-    """A transaction that may commit. missed: whether it did not see a write that had been certified before it."""
+    """A transaction that may commit. missed: whether it missed a write that was certified before it."""
 
     call: Certify
     commit: int
@@ -34,14 +34,15 @@ class Certified(NamedTuple):
 
 
 class Certifier(Oracle):
-    """Refuses the commit that would complete a dangerous structure.
+    """Refuses any commit that would complete a dangerous structure.
 
-    Under snapshot isolation every cycle has three transactions of which the first misses a write of the second, the
-    pivot, and the pivot misses a write of the third, which commits before both (Fekete et al. 2005, Theorem 2.1).
+    Under snapshot isolation, every cycle contains three transactions: the first misses a write of the second (the
+    pivot),
+    and the pivot misses a write of the third, which commits before both (Fekete et al. 2005, Theorem 2.1).
     """
 
     def serve(self, call: Begin | Certify) -> Answer | Refusal:
-        """A transaction that is certified keeps its timestamp."""
+        """Certifies a transaction. A repeated call gets the same timestamp."""
         if isinstance(call, Begin):
             return super().serve(call)
         certified: dict[str, Certified] = self.disk.table("certified")

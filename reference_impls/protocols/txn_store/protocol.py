@@ -1,4 +1,4 @@
-"""The transactional store as tracekit offers it."""
+"""The design of the transactional store: its claims, faults, mutants and workload."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ DESIGN = Design(
     tolerates=tuple(fault for fault in FAULTS if fault != "disk-loss"),
     f=lambda nodes: nodes,
     model="rw-register:initial=nil",
-    arguments=lambda simulation, place: {"control": simulation.settings["control"]},
+    arguments=lambda simulation, index: {"control": simulation.settings["control"]},
     settings={
         "control": Setting(
             "Concurrency control: two-phase locking, snapshot isolation, or serializable snapshot isolation.",

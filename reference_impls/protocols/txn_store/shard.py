@@ -11,7 +11,7 @@ from reference_impls.protocols.txn_store.disk import Disk
 from reference_impls.protocols.txn_store.messages import Answer, Finish, Prepare, Read, Refusal, Rows, Span, overlap
 
 Outcome = Answer | Refusal | None
-"""None: the call has to wait until another transaction finishes."""
+"""None means that the call must wait until another transaction finishes."""
 
 
 class Locks(NamedTuple):
@@ -23,11 +23,11 @@ class Locks(NamedTuple):
 
 
 class Shard(ABC):
-    """What both kinds of shard do. Locks are stable, so a crash frees none.
+    """The common part of both kinds of shard. Locks are persisted, so a crash releases none.
 
     Attributes
     ----------
-    versions: by key, its timestamps of commit and values, the oldest first.
+    versions: for each key, its commit timestamps and values, oldest first.
     """
 
     def __init__(self, disk: Disk) -> None:
@@ -36,10 +36,10 @@ class Shard(ABC):
         self.versions: Mapping[int, tuple[tuple[int, int], ...]] = disk.table("versions")
 
     def serve(self, call: Read | Prepare | Finish) -> Outcome:
-        """Carries out a call, if it can."""
+        """Executes a call, if it can."""
         if isinstance(call, Finish):
             return self._finish(call)
-        if call.txn in self.disk.table("finished"):  # a late copy would take locks that nobody releases
+        if call.txn in self.disk.table("finished"):  # a late duplicate would take locks that nobody releases
             return Refusal(call)
         return self._read(call) if isinstance(call, Read) else self._prepare(call)
 
@@ -62,7 +62,7 @@ class Shard(ABC):
         return tuple(newest.items())
 
     def _conflicts(self, call: Read | Prepare) -> list[Locks]:
-        """Locks of other transactions that stand in the way."""
+        """The conflicting locks of other transactions."""
         others = [locks for txn, locks in self.locks.items() if txn != call.txn]
         if isinstance(call, Read):
             return [other for other in others if overlap([call.span], other.writes)]
@@ -90,11 +90,11 @@ class LockingShard(Shard):
         return Answer(call)
 
     def _protected(self, span: Span) -> tuple[Span, ...]:
-        """What a read locks: also the keys without a row, or somebody could insert one."""
+        """The range that a read locks. It includes keys without a row, to prevent inserts."""
         return (span,)
 
     def _wait_or_die(self, call: Read | Prepare, holders: list[Locks]) -> Outcome:
-        """Only older transactions wait for younger ones, so nobody waits in a circle."""
+        """Only older transactions wait for younger ones, so there is no deadlock."""
         return None if all(call.start < holder.start for holder in holders) else Refusal(call)
 
 
@@ -102,7 +102,7 @@ class SnapshotShard(Shard):
     """Snapshot isolation: reads see what was committed at the start, and take no locks."""
 
     def _read(self, call: Read) -> Outcome:
-        # A prepared write may have been committed before the snapshot, and the news is still on its way.
+        # A prepared write may have committed before the snapshot, with its Finish message still in flight.
         return None if self._conflicts(call) else Answer(call, self._rows(call.span, call.start))
 
     def _prepare(self, call: Prepare) -> Outcome:
@@ -112,5 +112,5 @@ class SnapshotShard(Shard):
         return Answer(call)
 
     def _overwritten(self, call: Prepare) -> bool:
-        """The first committer wins."""
+        """Whether a key was committed after the snapshot. The first committer wins."""
         return any(commit > call.start for key, _ in call.writes for commit, _ in self.versions.get(key, ())[-1:])

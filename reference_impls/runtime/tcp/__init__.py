@@ -1,12 +1,14 @@
-"""Protocols as real processes: the same nodes and clients as in the simulator, over TCP on this machine.
+"""Runs protocols as real processes: the same nodes and clients as in the simulator, over TCP on this machine.
 
-Every node is an operating-system process (`node`). It has one connection, to a proxy in the parent (`proxy`), through
-which all its messages pass; there they are delayed, lost, doubled and cut off by the same `Network` as in the
-simulator. A `host` carries out what the node asks for: it sends, sets timers, records with a `Recorder` of its own, and
-keeps its stable state in a journal that is forced to the disk (`storage`). Faults are signals (`processes`): SIGKILL,
-SIGSTOP and SIGCONT. Clients run in the parent (`clients`), as Jepsen's do, each with a connection and a recorder of its
-own. `cluster` is the World of the faults and the Stage of the workload; `run` joins the logs into one trace.
+Every node is an operating-system process (`node`) with one connection to a proxy in the parent (`proxy`). All messages
+pass through the proxy, where the same `Network` as in the simulator delays, drops, duplicates and partitions them. A
+`host` performs the node's effects: it sends, sets timers, records with its own `Recorder`, and keeps the stable state
+in
+a journal that is synced to disk (`storage`). Faults are the signals SIGKILL, SIGSTOP and SIGCONT (`processes`). As in
+Jepsen, clients run in the parent (`clients`), each with its own connection and recorder. `cluster` is the `World` of
+the
+faults and the `Stage` of the workload, and `run` joins the logs into one trace.
 
-Nothing listens but the proxy, on 127.0.0.1, and it hears nobody who does not know the run's secret. Nothing outlives
-the run: see `processes`.
+Only the proxy listens, on 127.0.0.1, and it ignores anyone who does not know the run's secret. No process outlives the
+run; see `processes`.
 """

@@ -1,4 +1,4 @@
-"""Clients: processes of the protocol that live in the parent, each with a connection and a recorder of its own."""
+"""Client processes. They run inside the parent, each with its own connection and recorder."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from tracekit.trace.recorder import Recorder
 
 
 class Memory:
-    """Stable storage of a process that can only crash when its host lets it."""
+    """In-memory stable storage, for a process whose crashes are only simulated."""
 
     def __init__(self) -> None:
         self.stable = Stable()
 
     def write(self, cells: Mapping[str, Any], log_from: int, entries: Sequence[Any]) -> None:
-        """Carries out a Persist."""
+        """Applies a `Persist`."""
         self.stable.write(cells, log_from, entries)
 
     def force(self) -> None:
-        """There is nothing more to do."""
+        """Does nothing, because there is no disk."""
 
 
 class Client:
-    """A client through all its lives; a crash takes its state, its timers and its connection.
+    """A client across all its incarnations. A crash loses its state, its timers and its connection.
 
     Attributes
     ----------
-    up: whether it runs, or is on its way to.
-    done: whether it has ended by itself.
+    up: whether it is running or about to start.
+    done: whether it has finished.
     """
 
     def __init__(
@@ -55,20 +55,20 @@ class Client:
         self._recorder = Recorder(log_of(folder, name), name, time_ns=clock)
         self._memory = Memory()
         self._host: Host | None = None
-        self._lives = 0
+        self._incarnations = 0
 
     def restart(self) -> None:
-        """It is to run, unless it has ended by itself; `tend` lets it."""
+        """Marks it to be started by `supervise`, unless it has finished."""
         self.up = not self.done
 
-    async def tend(self) -> None:
-        """Lives, from the connection to the end of it, where that is wanted."""
+    async def supervise(self) -> None:
+        """Runs a new incarnation until its connection ends, if one is due."""
         if not self.up or self._host is not None:
             return
-        self._lives += 1
+        self._incarnations += 1
         link = await self._connect(self.name)
         host = self._host = Host(
-            self._make(), self._recorder, self._memory, link.send, self._clock, again=self._lives > 1
+            self._make(), self._recorder, self._memory, link.send, self._clock, again=self._incarnations > 1
         )
         try:
             await link.serve(host)
@@ -77,7 +77,7 @@ class Client:
             await link.close()
 
     def crash(self, keep: bool) -> None:
-        """It stops; without `keep`, what it had made stable is lost as well. Its connection is for others to close."""
+        """Crashes it. Without `keep`, its stable state is lost too. The caller closes its connection."""
         self.up = False
         if self._host is not None:
             self._host.stop()
@@ -87,12 +87,12 @@ class Client:
         self._recorder.crash(f"{self.domain}.crash")
 
     def pause(self, for_ns: int) -> None:
-        """It stands still for a while."""
+        """Suspends it for a while."""
         if self._host is not None:
-            self._host.rest(for_ns)
+            self._host.suspend(for_ns)
 
     def close(self) -> None:
-        """It has ended, and its log is whole."""
+        """Marks it as finished, and its log as complete."""
         self.up, self.done = False, True
         if self._host is not None:
             self._host.stop()

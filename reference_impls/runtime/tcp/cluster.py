@@ -1,4 +1,4 @@
-"""A run of real processes: the World that faults act on, and the Stage that the workload acts on."""
+"""A run of real processes. It is the `World` that faults act on and the `Stage` that the workload uses."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ from reference_impls.runtime.tcp.link import Link
 from reference_impls.runtime.tcp.node import Job, clock, log_of
 from reference_impls.runtime.tcp.processes import NodeProcess
 from reference_impls.runtime.tcp.proxy import Proxy
-from reference_impls.runtime.tcp.wire import Slow, Start, Stop, Told, Watch
+from reference_impls.runtime.tcp.wire import Notification, Slow, Start, Stop, Watch
 from tracekit.trace.recorder import Recorder
 from tracekit.trace.schema import NEMESIS
 
-GLANCE = 0.05
-"""Seconds between two looks whether all processes are well, and between two steps of a calm."""
+POLL_S = 0.05
+"""The interval between health checks of the processes, and between the steps of a quiet period."""
 
 
 class ProcessCluster:
-    """One run; `run` runs it. It is the World of its nemesis and the Stage of its workload (`world.py`).
+    """One run of real processes. It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`.
 
     Parameters
     ----------
-    folder: where every process has its log.
+    folder: where the processes write their logs.
     """
 
     def __init__(self, plan: Plan, folder: Path) -> None:
@@ -54,7 +54,7 @@ class ProcessCluster:
         self._faults = Recorder(log_of(folder, NEMESIS), NEMESIS, time_ns=self._time_ns)
         self._secret = secrets.token_hex(16)
         self._proxy = Proxy(self.network, self._now, self._secret)
-        self._proxy.on_hello, self._proxy.on_told = self._connected, self._told
+        self._proxy.on_hello, self._proxy.on_notification = self._connected, self._on_notification
         self._proxy.on_error = self._fail
         self._port = 0
         self._running = False
@@ -66,15 +66,15 @@ class ProcessCluster:
 
     @property
     def logs(self) -> Sequence[Path]:
-        """Of all processes, in the order in which they came."""
+        """The logs of all processes, in the order in which the processes were added."""
         return [log_of(self.folder, name) for name in (*self.nodes, *self.clients, NEMESIS)]
 
     async def run(self) -> None:
-        """From start to end; nothing is left running or listening, however it ends.
+        """Runs from start to finish. However it ends, nothing is left running or listening.
 
         Raises
         ------
-        TracekitError: TK406 for a schedule that names a process which is not there; TK409 for a node that fails.
+        TracekitError: TK406 if the schedule names a process that does not exist; TK409 if a node fails.
         """
         self._over: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         asyncio.get_running_loop().set_exception_handler(self._timer_failed)
@@ -82,7 +82,7 @@ class ProcessCluster:
             self._port = await self._proxy.listen()
             for process in self.processes.values():
                 process.restart()
-                self._spawn(process.tend())
+                self._spawn(process.supervise())
             self._spawn(self._watch())
             self._spawn(self._begin())
             await self._over
@@ -98,14 +98,14 @@ class ProcessCluster:
                 client.close()
             self._faults.close()
 
-    def done(self) -> str:
-        """How far it is, in words."""
+    def describe_progress(self) -> str:
+        """Describes the progress so far."""
         return f"{self._completed} of {self.simulation.operations} operations"
 
-    # The course of a run
+    # The phases of a run
 
     async def _begin(self) -> None:
-        """Everybody is there: faults and clients begin, and then the nodes."""
+        """Waits until all nodes have connected. Then starts the faults and the clients, and finally the nodes."""
         await self._all_connected.wait()
         self._began = time.monotonic_ns()
         self.plan.begin_faults(self.nemesis)
@@ -116,23 +116,23 @@ class ProcessCluster:
             self._start(name)
 
     async def _end(self) -> None:
-        """Every process closes its log."""
+        """Makes every process close its log."""
         for process in self.processes.values():
             process.resume()
         for name in [*self._proxy.connections]:
             self._proxy.send(name, Stop())
         for process in self.processes.values():
-            await process.stopped()
+            await process.wait_stopped()
 
     async def _watch(self) -> None:
-        """A run in which a node fails is none."""
+        """Aborts the run if a node fails."""
         while True:
             for process in self.processes.values():
                 process.check()
-            await asyncio.sleep(GLANCE)
+            await asyncio.sleep(POLL_S)
 
     def _start(self, name: str) -> None:
-        """Tells a process that has connected what it has to know, and lets it start."""
+        """Sends a connected process its configuration, and lets it start."""
         for event in self._actions:
             self._proxy.send(name, Watch(event))
         if name in self._slow:
@@ -145,11 +145,11 @@ class ProcessCluster:
         elif all(node in self._proxy.connections for node in self.nodes):
             self._all_connected.set()
 
-    def _told(self, name: str, told: Told) -> None:
-        """What a process tells the parent."""
-        if told.what == "event":
-            self._heard(name, told.name)
-        elif told.what == "completed":
+    def _on_notification(self, name: str, notification: Notification) -> None:
+        """Handles a process's notification to the parent."""
+        if notification.what == "event":
+            self._on_watched_event(name, notification.name)
+        elif notification.what == "completed":
             self._completed += 1
             self.workload.completed(self._completed)
         elif name in self.clients:
@@ -157,12 +157,12 @@ class ProcessCluster:
             self._proxy.drop(name)
             self.workload.ended(name)
 
-    def _heard(self, name: str, event: str) -> None:
+    def _on_watched_event(self, name: str, event: str) -> None:
         if event in self._actions:
             self._actions[event](name)
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        """Does it meanwhile; an error in it ends the run."""
+        """Runs a task in the background. An error in it ends the run."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._finished)
@@ -179,7 +179,7 @@ class ProcessCluster:
             self._fail(error)
 
     def _fail(self, error: Exception) -> None:
-        """An error anywhere ends the run; the first one is told."""
+        """Ends the run with an error. Only the first error is reported."""
         if not self._over.done():
             self._over.set_exception(error)
 
@@ -187,13 +187,13 @@ class ProcessCluster:
         return time.monotonic_ns() - self._began
 
     def _jobs(self, name: str) -> Callable[[int], Job]:
-        """What a node has to know in each of its lives."""
-        place = self.plan.nodes.index(name)
-        return lambda life: Job(
+        """Returns a function that builds the job for each incarnation of a node."""
+        index = self.plan.nodes.index(name)
+        return lambda incarnation: Job(
             self.simulation,
             self.plan.design.name,
-            place,
-            life,
+            index,
+            incarnation,
             str(self.folder),
             self._port,
             self._secret,
@@ -201,27 +201,27 @@ class ProcessCluster:
             os.getpid(),
         )
 
-    async def _calm(self, for_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after so much time in which every process was there and kept up with what it was sent.
+    async def _after_quiet_period(self, for_ns: int, action: Callable[[], None]) -> None:
+        """Calls `action` after `for_ns` during which every process was connected and kept up with its messages.
 
-        Where the machine is too busy for that, time that a protocol needs would pass without its having had it.
+        On an overloaded machine, a plain delay could pass without the protocol getting the time that it needs.
         """
         passed = 0.0
         while passed * 1e9 < for_ns:
             if all(node in self._proxy.connections for node in self.nodes):
-                await self._proxy.worked_off()
-                passed += GLANCE
-            await asyncio.sleep(GLANCE)
+                await self._proxy.drain()
+                passed += POLL_S
+            await asyncio.sleep(POLL_S)
         action()
 
-    # What both act on
+    # Shared by World and Stage
 
     def random(self, purpose: str) -> Random:
-        """Independent randomness for each purpose."""
+        """An independent random generator for each purpose."""
         return self.plan.random(purpose)
 
     def later(self, delay_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` after so much time."""
+        """Calls `action` after `delay_ns`."""
         asyncio.get_running_loop().call_later(delay_ns / 1e9, action)
 
     def on_event(self, name: str, action: Callable[[str], None]) -> None:
@@ -233,76 +233,78 @@ class ProcessCluster:
     # Stage
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
-        """Starts a process beside the nodes, in this one."""
+        """Starts a client inside the parent process."""
         if at_risk:
             self.at_risk = (*self.at_risk, name)
         client = Client(name, self.folder, self.plan.design.domain, make, self._time_ns, self._link)
         self.clients[name] = client
         client.restart()
-        self._spawn(client.tend())
+        self._spawn(client.supervise())
 
     async def _link(self, name: str) -> Link:
         return await Link.open(self._port, name, self._secret)
 
     def progress(self, done: int, total: int) -> None:
-        """Tells whoever waits how far the run is."""
+        """Reports the run's progress."""
         if self.plan.progress and done <= total:
             self.plan.progress(done, total)
 
     def heal(self) -> None:
-        """No further faults."""
+        """Stops all faults."""
         self.nemesis.stop()
 
     def settle(self, after_ns: int, action: Callable[[], None]) -> None:
-        """Calls `action` so long after all that is under way now has arrived."""
-        under_way = self._proxy.last_arrival() - self._now()
-        self.later(under_way, lambda: self._spawn(self._calm(after_ns, action)))
+        """Calls `action` `after_ns` after every message in flight has arrived."""
+        in_flight_ns = self._proxy.last_arrival() - self._now()
+        self.later(in_flight_ns, lambda: self._spawn(self._after_quiet_period(after_ns, action)))
 
     def end(self, after_ns: int) -> None:
-        """The run ends so long from now."""
-        self._spawn(self._calm(after_ns, lambda: None if self._over.done() else self._over.set_result(None)))
+        """Ends the run `after_ns` from now."""
+        self._spawn(
+            self._after_quiet_period(after_ns, lambda: None if self._over.done() else self._over.set_result(None))
+        )
 
     def rest(self) -> None:
-        """The run ends after a calm second in which no message has passed."""
+        """Ends the run after a quiet second without any messages."""
         passed = self._proxy.passed
         self.settle(SECOND, lambda: self.end(0) if self._proxy.passed == passed else self.rest())
 
     # World
 
     def is_up(self, name: str) -> bool:
-        """Whether the process runs, or is on its way to."""
+        """Whether the process is running or about to start."""
         return self._member(name).up
 
     def crash(self, name: str, keep: bool = True) -> None:
-        """The process is killed."""
+        """Kills the process."""
         member = self._member(name)
         member.crash(keep)
         if name in self.clients:
             self._proxy.drop(name)
-        self._spawn(member.tend())
-        self._heard(name, f"{self.plan.design.domain}.crash")
+        self._spawn(member.supervise())
+        self._on_watched_event(name, f"{self.plan.design.domain}.crash")
 
     def restart(self, name: str) -> None:
-        """A crashed process starts again; one that has ended by itself does not."""
+        """Restarts a crashed process, unless it had finished."""
         member = self._member(name)
         member.restart()
-        self._spawn(member.tend())
+        self._spawn(member.supervise())
 
     def pause(self, name: str, for_ns: int) -> None:
-        """The process stands still and then goes on."""
+        """Suspends the process for a while."""
         self._member(name).pause(for_ns)
 
     def slow(self, name: str, service_ns: int) -> None:
-        """From now on every step takes the process so long."""
+        """Makes every further step of the process take `service_ns`."""
         self._slow[name] = service_ns
         self._proxy.send(name, Slow(service_ns))
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """A schedule with such faults is refused before the run (`reference.py`)."""
+        """Never called, because `reference.py` rejects schedules with clock faults before the run."""
         raise TypeError("processes of one machine have one clock")
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:
-        """Records what was done."""
+        """Records a fault event."""
         self._faults.event(name, fields)
 
     def _member(self, name: str) -> NodeProcess | Client:

@@ -1,7 +1,7 @@
-"""A host: carries out what one process asks for, on this machine's clock, network and disk.
+"""Performs one process's effects, using this machine's clock, network and disk.
 
-Steps and rows are those of the simulator (see `effects`); what is made stable is forced to the disk before anything
-that rests on it leaves the process.
+Steps and rows are the same as in the simulator (see `effects`). Persisted state is synced to disk before anything that
+depends on it leaves the process.
 """
 
 from __future__ import annotations
@@ -25,45 +25,45 @@ from reference_impls.runtime.effects import (
     SetTimer,
 )
 from reference_impls.runtime.process import Process, Stable
-from reference_impls.runtime.tcp.wire import Envelope, Frame, Ping, Pong, Slow, Start, Told, Watch, dumps, loads
+from reference_impls.runtime.tcp.wire import Envelope, Frame, Notification, Ping, Pong, Slow, Start, Watch, dumps, loads
 from tracekit.trace.recorder import Recorder
 
 ROWS = (Note, Send, Reply, Operation)
-"""Effects that are rows of the trace."""
+"""The effects that become rows of the trace."""
 
 
-class Stored(Protocol):
-    """Where what is made stable goes."""
+class StableStorage(Protocol):
+    """The interface of stable storage."""
 
     stable: Stable
 
     def write(self, cells: Mapping[str, Any], log_from: int, entries: Sequence[Any]) -> None:
-        """Carries out a Persist."""
+        """Applies a `Persist`."""
 
     def force(self) -> None:
-        """Everything written will survive."""
+        """Makes everything written so far durable."""
 
 
 class Host:
-    """One incarnation of a process, with what it works with. Runs in an event loop.
+    """One incarnation of a process, with its recorder, storage and connection. It runs in an event loop.
 
     Parameters
     ----------
-    send: hands a frame to the connection.
-    clock: the process's physical clock, ns.
+    send: passes a frame to the connection.
+    clock: reads the process's physical clock, in ns.
     again: whether the process has run before.
 
     Attributes
     ----------
-    done: set when the process has nothing more to do.
-    service_ns: time that it needs for a step; what comes meanwhile waits.
+    done: set when the process has finished.
+    service_ns: the time that one step takes. Input queues up meanwhile.
     """
 
     def __init__(
         self,
         process: Process,
         recorder: Recorder,
-        storage: Stored,
+        storage: StableStorage,
         send: Callable[[Frame], None],
         clock: Callable[[], int],
         again: bool,
@@ -81,57 +81,57 @@ class Host:
         self._watched: set[str] = set()
         self._operations: dict[int, int] = {}
         self._waiting: deque[Callable[[], None]] = deque()
-        self._rest: asyncio.TimerHandle | None = None
+        self._suspension: asyncio.TimerHandle | None = None
 
     def take(self, frame: Frame) -> None:
-        """A frame has arrived."""
+        """Handles an incoming frame."""
         match frame:
             case Start():
-                self._do(self._start)
+                self._enqueue(self._start)
             case Envelope():
-                self._do(lambda: self._receive(frame))
+                self._enqueue(lambda: self._receive(frame))
             case Ping():
-                self._do(lambda: self.send(Pong(frame.number)))
+                self._enqueue(lambda: self.send(Pong(frame.number)))
             case Watch():
                 self._watched.add(frame.event)
             case Slow():
                 self.service_ns = frame.service_ns
 
     def stop(self) -> None:
-        """Nothing more happens here."""
+        """Stops the process, and discards its timers and queued steps."""
         self.done.set()
         self._waiting.clear()
         for timer in self._timers.values():
             timer.cancel()
-        if self._rest:
-            self._rest.cancel()
+        if self._suspension:
+            self._suspension.cancel()
 
-    def rest(self, for_ns: int) -> None:
-        """No step begins for so long."""
+    def suspend(self, for_ns: int) -> None:
+        """Starts no step for `for_ns`."""
         until = self._loop.time() + for_ns / 1e9
-        if self._rest and self._rest.when() >= until:
+        if self._suspension and self._suspension.when() >= until:
             return
-        if self._rest:
-            self._rest.cancel()
-        self._rest = self._loop.call_at(until, self._wake)
+        if self._suspension:
+            self._suspension.cancel()
+        self._suspension = self._loop.call_at(until, self._wake)
 
-    # One step after the other
+    # The queue of steps
 
-    def _do(self, step: Callable[[], None]) -> None:
+    def _enqueue(self, step: Callable[[], None]) -> None:
         self._waiting.append(step)
-        self._work()
+        self._run_steps()
 
     def _wake(self) -> None:
-        self._rest = None
-        self._work()
+        self._suspension = None
+        self._run_steps()
 
-    def _work(self) -> None:
-        while self._waiting and not self._rest and not self.done.is_set():
+    def _run_steps(self) -> None:
+        while self._waiting and not self._suspension and not self.done.is_set():
             self._waiting.popleft()()
             if self.service_ns:
-                self.rest(self.service_ns)
+                self.suspend(self.service_ns)
 
-    # What causes a step
+    # The causes of a step
 
     def _start(self) -> None:
         self._perform("restart" if self.again else "internal", self.process.on_start(self.storage.stable), None)
@@ -141,50 +141,51 @@ class Host:
         effects = self.process.on_message(self.clock(), envelope.sender, message)
         self._perform("receive", effects, (envelope.context, message))
 
-    def _set(self, name: str, delay_ns: int) -> None:
-        self._cancel(name)
-        timer = self._loop.call_later(delay_ns / 1e9, lambda: self._do(lambda: self._expire(name, timer)))
+    def _set_timer(self, name: str, delay_ns: int) -> None:
+        self._cancel_timer(name)
+        timer = self._loop.call_later(delay_ns / 1e9, lambda: self._enqueue(lambda: self._expire(name, timer)))
         self._timers[name] = timer
 
-    def _cancel(self, name: str) -> None:
+    def _cancel_timer(self, name: str) -> None:
         if name in self._timers:
             self._timers.pop(name).cancel()
 
     def _expire(self, name: str, timer: asyncio.TimerHandle) -> None:
-        """A timer has run out, unless it was moved or cancelled while the process was busy."""
+        """Fires a timer, unless it was moved or cancelled while the process was busy."""
         if self._timers.get(name) is timer:
             del self._timers[name]
             self._perform("internal", self.process.on_timer(self.clock(), name), None)
 
-    # What a step does
+    # The effects of a step
 
     def _perform(self, kind: str, effects: Sequence[Effect], received: tuple[str, Message] | None) -> None:
-        """Carries out a step; see `effects` for how its rows come about.
+        """Performs a step. `effects` explains how it becomes rows.
 
-        A cause that no note joins is recorded first, so that what is made stable is followed by the row that tells it.
+        A cause without a note of its own is recorded first, so that every `Persist` is followed by the row that reports
+        it.
         """
         first = next((effect for effect in effects if isinstance(effect, ROWS)), None)
-        joins = first if isinstance(first, Note) and (received is None or not first.name) else None
-        if joins is None and (received is not None or kind == "restart"):
-            self._cause(kind, received, Note({}))
+        merged = first if isinstance(first, Note) and (received is None or not first.name) else None
+        if merged is None and (received is not None or kind == "restart"):
+            self._record_cause(kind, received, Note({}))
         for effect in effects:
-            if effect is joins and joins is not None:
-                self._cause(kind, received, joins)
+            if effect is merged and merged is not None:
+                self._record_cause(kind, received, merged)
             else:
-                self._carry_out(effect)
+                self._apply(effect)
         self.storage.force()
 
-    def _carry_out(self, effect: Effect) -> None:
+    def _apply(self, effect: Effect) -> None:
         match effect:
             case SetTimer():
-                self._set(effect.name, effect.delay_ns)
+                self._set_timer(effect.name, effect.delay_ns)
             case CancelTimer():
-                self._cancel(effect.name)
+                self._cancel_timer(effect.name)
             case Persist():
                 self.storage.write(*effect)
             case Note():
                 self.recorder.event(effect.name or None, effect.fields)
-                self._tell(effect.name)
+                self._notify_if_watched(effect.name)
             case Send() | Reply():
                 self.storage.force()
                 name, fields = effect.message.event, effect.message.fields()
@@ -192,12 +193,12 @@ class Host:
                 self.send(Envelope(self.recorder.process, effect.to, context, dumps(effect.message)))
             case Operation():
                 self.storage.force()
-                self._operation(effect)
+                self._record_operation(effect)
             case Done():
                 self.stop()
-                self.send(Told("done"))
+                self.send(Notification("done"))
 
-    def _cause(self, kind: str, received: tuple[str, Message] | None, note: Note) -> None:
+    def _record_cause(self, kind: str, received: tuple[str, Message] | None, note: Note) -> None:
         name = note.name or None
         if received is not None:
             context, message = received
@@ -207,14 +208,14 @@ class Host:
             self.recorder.restart(name, note.fields)
         else:
             self.recorder.event(name, note.fields)
-        self._tell(name)
+        self._notify_if_watched(name)
 
-    def _tell(self, name: str | None) -> None:
+    def _notify_if_watched(self, name: str | None) -> None:
         if name in self._watched:
-            self.send(Told("event", name))
+            self.send(Notification("event", name))
 
-    def _operation(self, operation: Operation) -> None:
-        """A client's operation; the recorder has numbers of its own."""
+    def _record_operation(self, operation: Operation) -> None:
+        """Records a client's operation. The recorder assigns its own operation ids."""
         kind, op, f, key, text, server = operation
         value = None if text is None else json.loads(text)
         fields = {} if server is None else {"replica.server": server}
@@ -223,4 +224,4 @@ class Host:
             return
         end = {"ok": self.recorder.ok, "fail": self.recorder.fail, "info": self.recorder.info}[kind]
         end(self._operations.pop(op), value, fields=fields)
-        self.send(Told("completed"))
+        self.send(Notification("completed"))

@@ -8,14 +8,14 @@ from contextlib import suppress
 from reference_impls.runtime.tcp.host import Host
 from reference_impls.runtime.tcp.wire import Frame, Hello, Stop, pack, receive
 
-HOME = "127.0.0.1"
-"""The only address that anything of a run listens at or connects to."""
-PATIENCE = 30.0
-"""Seconds for a connection within one machine to come about."""
+LOOPBACK = "127.0.0.1"
+"""The only address that a run listens on or connects to."""
+CONNECT_TIMEOUT_S = 30.0
+"""The timeout for establishing a local connection."""
 
 
 class Link:
-    """One connection, from its process's side."""
+    """The process's end of one connection."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader = reader
@@ -23,24 +23,24 @@ class Link:
 
     @classmethod
     async def open(cls, port: int, name: str, secret: str) -> Link:
-        """Connects, and says who it is.
+        """Connects and identifies the process.
 
         Raises
         ------
-        OSError, TimeoutError: where nobody listens, or answers.
+        OSError, TimeoutError: if nobody is listening or responding.
         """
-        async with asyncio.timeout(PATIENCE):
-            link = cls(*await asyncio.open_connection(HOME, port))
+        async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            link = cls(*await asyncio.open_connection(LOOPBACK, port))
         link.send(Hello(name, secret))
         return link
 
     def send(self, frame: Frame | Hello) -> None:
-        """Hands over a frame; lost where the connection is gone."""
+        """Sends a frame. It is lost if the connection is closed."""
         if not self._writer.is_closing():
             self._writer.write(pack(frame))
 
     async def serve(self, host: Host) -> bool:
-        """Gives the host what arrives, until it is told to stop; False: until the connection is gone."""
+        """Passes incoming frames to the host. Returns True on `Stop`, and False if the connection closes first."""
         while (frame := await receive(self._reader)) is not None:
             if isinstance(frame, Stop):
                 return True
@@ -48,7 +48,7 @@ class Link:
         return False
 
     async def close(self) -> None:
-        """What was handed over is on its way, unless the other side is gone."""
+        """Flushes and closes the connection, unless the other side is already gone."""
         self._writer.close()
         with suppress(ConnectionError):
             await self._writer.wait_closed()

@@ -1,7 +1,7 @@
-"""The program of a node's process: ``python -m reference_impls.runtime.tcp.node``, its job on standard input.
+"""The program that a node runs: ``python -m reference_impls.runtime.tcp.node``. It reads its job from stdin.
 
-Standard input is also a leash: when it ends, the parent is gone, and the process ends at once. A process that is
-stopped (SIGSTOP) cannot see that; on Linux the kernel kills it, elsewhere its orphaned process group is continued.
+Stdin also ties the node to its parent: when it closes, the parent is gone and the node exits at once. A stopped process
+(SIGSTOP) cannot notice that. On Linux the kernel kills it, and elsewhere its orphaned process group is resumed.
 """
 
 from __future__ import annotations
@@ -30,27 +30,27 @@ from tracekit.protocols import Simulation
 from tracekit.trace.recorder import Recorder
 
 PR_SET_PDEATHSIG = 1
-FAILED = 70
+EXIT_FAILED = 70
 
 
 @dataclass(frozen=True)
 class Job:
-    """What a node's process has to know.
+    """Everything that a node's process needs to know.
 
     Attributes
     ----------
-    place: which of the nodes it is, from 0.
-    life: how often it has been started, this time included.
-    folder: where its log and its journal are.
-    port, secret: of the proxy.
-    epoch_ns: what the clock shows at monotonic time 0.
-    parent: the process that started it.
+    index: which node it is, counted from 0.
+    incarnation: how many times it has been started, including this time.
+    folder: the folder of its log and its journal.
+    port, secret: how to connect to the proxy.
+    epoch_ns: the clock reading at monotonic time 0.
+    parent: the id of the process that started it.
     """
 
     simulation: Simulation
     protocol: str
-    place: int
-    life: int
+    index: int
+    incarnation: int
     folder: str
     port: int
     secret: str
@@ -58,93 +58,93 @@ class Job:
     parent: int
 
     def to_json(self) -> str:
-        """The job as one line."""
+        """Serializes the job as one line."""
         return json.dumps(asdict(self))
 
     @classmethod
     def from_json(cls, text: str) -> Job:
-        """The job of one line."""
+        """Parses a line from `to_json`."""
         job = json.loads(text)
         return cls(**{**job, "simulation": Simulation(**job["simulation"])})
 
 
 def design_of(protocol: str) -> Design:
-    """The protocol's own declaration; the catalogue would load all the others and the simulator."""
+    """Imports one protocol's design. The catalogue would load all protocols and the simulator."""
     module = importlib.import_module(f"reference_impls.protocols.{protocol.replace('-', '_')}.protocol")
     design: Design = module.DESIGN
     return design
 
 
 def clock(epoch_ns: int) -> Callable[[], int]:
-    """One clock for all processes of a machine: it never steps, and shows the time of day as it was at the start."""
+    """A clock that all processes on a machine share. It starts at the time of day and never steps."""
     return lambda: epoch_ns + time.monotonic_ns()
 
 
 def log_of(folder: Path, name: str) -> Path:
-    """Where a process records."""
+    """The path of a process's log."""
     return folder / f"{name}.jsonl"
 
 
 def journal_of(folder: Path, name: str) -> Path:
-    """Where a process keeps its stable state."""
+    """The path of a process's stable storage."""
     return folder / f"{name}.journal"
 
 
 async def run(job: Job) -> bool:
-    """The life of a node, until the run is over; False: until the parent was gone."""
+    """Runs one incarnation of a node. Returns True if the run ended, and False if the parent disappeared."""
     asyncio.get_running_loop().set_exception_handler(_fail)
-    leash = asyncio.create_task(_watch_leash())
+    watchdog = asyncio.create_task(_exit_with_parent())
     design = design_of(job.protocol)
     mutant = job.simulation.mutant
     plan = Plan(design, job.simulation, design.bugs[mutant] if mutant else None, Schedule())
-    name, folder, time_ns = plan.nodes[job.place], Path(job.folder), clock(job.epoch_ns)
+    name, folder, time_ns = plan.nodes[job.index], Path(job.folder), clock(job.epoch_ns)
     recorder = Recorder(log_of(folder, name), name, time_ns=time_ns, restarts=False)
     storage = Storage(journal_of(folder, name), lambda: recorder.events)
-    process = plan.make_node(job.place, Random(f"{job.simulation.seed}/{name}/{job.life}"))
+    process = plan.make_node(job.index, Random(f"{job.simulation.seed}/{name}/{job.incarnation}"))
     link = await Link.open(job.port, name, job.secret)
     host = Host(process, recorder, storage, link.send, time_ns, again=recorder.events > 0)
     stopped = await link.serve(host)
     host.stop()
     storage.close()
     recorder.close(complete=stopped)
-    leash.cancel()
+    watchdog.cancel()
     return stopped
 
 
-async def _watch_leash() -> None:
-    """Ends the process when standard input ends."""
+async def _exit_with_parent() -> None:
+    """Exits when stdin closes."""
     reader = asyncio.StreamReader()
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     while await reader.read(1):
         pass
-    os._exit(FAILED)
+    os._exit(EXIT_FAILED)
 
 
 def _fail(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """An error in a timer's step: a process with half a step done must not go on."""
+    """Exits after an error in a timer's step, because a process must not continue from half a step."""
     error = context.get("exception")
     if isinstance(error, BaseException):
         traceback.print_exception(error)
     else:
         sys.stderr.write(f"{context.get('message')}\n")
     sys.stderr.flush()
-    os._exit(FAILED)
+    os._exit(EXIT_FAILED)
 
 
 def _die_with(parent: int) -> None:
-    """Linux: the kernel kills this process when its parent dies, even while it is stopped."""
+    """On Linux, has the kernel kill this process when its parent dies, even while it is stopped."""
     if sys.platform == "linux":
         ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     if os.getppid() != parent:
-        os._exit(FAILED)  # it died before we asked
+        os._exit(EXIT_FAILED)  # the parent had already died
 
 
 def main() -> None:
-    """Reads the job and does it."""
+    """Reads the job and runs it."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent decides what an interruption means
     job = Job.from_json(sys.stdin.readline())
     _die_with(job.parent)
-    sys.exit(0 if asyncio.run(run(job)) else FAILED)
+    sys.exit(0 if asyncio.run(run(job)) else EXIT_FAILED)
 
 
 if __name__ == "__main__":

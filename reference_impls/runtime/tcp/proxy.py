@@ -1,4 +1,4 @@
-"""The proxy: every message of a run passes it, and the network model decides when, how often and whether at all."""
+"""The proxy that all messages pass through. The network model decides whether, when and how often each arrives."""
 
 from __future__ import annotations
 
@@ -9,12 +9,22 @@ from itertools import count
 from secrets import compare_digest
 
 from reference_impls.runtime.network import Network
-from reference_impls.runtime.tcp.link import HOME, PATIENCE
-from reference_impls.runtime.tcp.wire import Envelope, Foreign, Frame, Ping, Pong, Told, pack, receive, receive_hello
+from reference_impls.runtime.tcp.link import CONNECT_TIMEOUT_S, LOOPBACK
+from reference_impls.runtime.tcp.wire import (
+    Envelope,
+    Frame,
+    InvalidFrame,
+    Notification,
+    Ping,
+    Pong,
+    pack,
+    receive,
+    receive_hello,
+)
 
 
 class Connection:
-    """A connection, from the proxy's side; `pings` are those not yet answered."""
+    """The proxy's end of one connection. `pings` holds the pings that await a pong."""
 
     def __init__(self, name: str, writer: asyncio.StreamWriter) -> None:
         self.name = name
@@ -22,32 +32,33 @@ class Connection:
         self._writer = writer
 
     def send(self, frame: Frame) -> None:
-        """Hands over a frame; lost where the connection is gone."""
+        """Sends a frame. It is lost if the connection is closed."""
         if not self._writer.is_closing():
             self._writer.write(pack(frame))
 
     def close(self) -> None:
-        """Ends the connection; what was handed over still arrives."""
+        """Closes the connection. Frames that were already sent still arrive."""
         self._writer.close()
-        for answer in self.pings.values():
-            if not answer.done():
-                answer.set_result(None)
+        for pong in self.pings.values():
+            if not pong.done():
+                pong.set_result(None)
 
 
 class Proxy:
-    """Listens for the processes of one run, and passes on their messages.
+    """Accepts the processes of one run, and forwards their messages.
 
     Parameters
     ----------
-    now: true time since the run began, ns.
-    secret: what a process has to know.
+    now: gives the true time since the run began, in ns.
+    secret: what a process must present to be accepted.
 
     Attributes
     ----------
-    connections: by the processes' names; only the latest of each.
-    passed: how many messages have come to it.
-    on_hello, on_told: called when a process has connected, and with what it tells.
-    on_error: called with an error in one of these, or in what a process has sent.
+    connections: the latest connection of each process, by name.
+    passed: how many messages the proxy has received.
+    on_hello: called when a process has connected.
+    on_notification: called with each notification from a process.
+    on_error: called with any error from those callbacks, or from what a process has sent.
     """
 
     def __init__(self, network: Network, now: Callable[[], int], secret: str) -> None:
@@ -57,7 +68,7 @@ class Proxy:
         self.connections: dict[str, Connection] = {}
         self.passed = 0
         self.on_hello: Callable[[str], None] = lambda name: None
-        self.on_told: Callable[[str, Told], None] = lambda name, told: None
+        self.on_notification: Callable[[str, Notification], None] = lambda name, notification: None
         self.on_error: Callable[[Exception], None] = lambda error: None
         self._heap: list[tuple[int, int, Envelope]] = []
         self._pushed = count()
@@ -67,13 +78,13 @@ class Proxy:
         self._open: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
 
     async def listen(self) -> int:
-        """Begins to listen; the port, which the system chooses."""
-        self._server = await asyncio.start_server(self._serve, HOME, 0)
+        """Starts listening, and returns the port that the system chose."""
+        self._server = await asyncio.start_server(self._serve, LOOPBACK, 0)
         port: int = self._server.sockets[0].getsockname()[1]
         return port
 
     async def close(self) -> None:
-        """Nothing listens any longer, and every connection is closed."""
+        """Stops listening and closes every connection."""
         if self._server is not None:
             self._server.close()
         if self._timer is not None:
@@ -84,7 +95,7 @@ class Proxy:
         await asyncio.gather(*self._open, return_exceptions=True)
 
     def send(self, name: str, frame: Frame) -> None:
-        """Hands a frame to a process, at once; lost where the process is not connected."""
+        """Sends a frame to a process immediately. It is lost if the process is not connected."""
         if name in self.connections:
             self.connections[name].send(frame)
 
@@ -94,33 +105,33 @@ class Proxy:
             self.connections.pop(name).close()
 
     def last_arrival(self) -> int:
-        """When the last of the messages that the proxy holds now is due; now where it holds none."""
+        """When the last message that the proxy holds is due, or the current time if there is none."""
         return max((due for due, *_ in self._heap), default=self.now())
 
-    async def worked_off(self) -> None:
-        """Returns when every process has worked off what had been sent to it before, or is gone."""
+    async def drain(self) -> None:
+        """Waits until every process has handled everything sent to it so far, or has disconnected."""
         waiting = []
         for connection in self.connections.values():
             number = next(self._numbers)
-            answer = connection.pings[number] = asyncio.get_running_loop().create_future()
+            pong = connection.pings[number] = asyncio.get_running_loop().create_future()
             connection.send(Ping(number))
-            waiting.append(answer)
+            waiting.append(pong)
         await asyncio.gather(*waiting)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        """One connection, from its hello to its end. Who does not belong to the run is not answered."""
+        """Serves one connection from its hello to its end. Peers that do not belong to the run get no response."""
         task = asyncio.current_task()
         assert task is not None, "a server's connections are tasks"
         self._open[task] = writer
         connection = None
         try:
-            name = await self._who(reader)
+            name = await self._authenticate(reader)
             if name is None:
                 return
             connection = self.connections[name] = Connection(name, writer)
             self.on_hello(name)
             while (frame := await receive(reader)) is not None:
-                self._take(connection, frame)
+                self._handle(connection, frame)
         except Exception as error:
             self.on_error(error)
         finally:
@@ -131,29 +142,29 @@ class Proxy:
             writer.close()
             del self._open[task]
 
-    async def _who(self, reader: asyncio.StreamReader) -> str | None:
-        """The name of whoever has connected; None for a stranger."""
+    async def _authenticate(self, reader: asyncio.StreamReader) -> str | None:
+        """The name of the process that has connected, or None if it is not part of the run."""
         try:
-            async with asyncio.timeout(PATIENCE):
+            async with asyncio.timeout(CONNECT_TIMEOUT_S):
                 hello = await receive_hello(reader)
-        except (Foreign, TimeoutError):
+        except (InvalidFrame, TimeoutError):
             return None
         known = hello is not None and compare_digest(hello.secret.encode(), self.secret.encode())
         return hello.name if hello is not None and known else None
 
-    def _take(self, connection: Connection, frame: Frame) -> None:
+    def _handle(self, connection: Connection, frame: Frame) -> None:
         match frame:
             case Envelope():
                 self._route(frame._replace(sender=connection.name))
-            case Told():
-                self.on_told(connection.name, frame)
+            case Notification():
+                self.on_notification(connection.name, frame)
             case Pong() if frame.number in connection.pings:
                 connection.pings.pop(frame.number).set_result(None)
 
     def _route(self, envelope: Envelope) -> None:
         self.passed += 1
         for arrival in self.network.arrivals(envelope.sender, envelope.to, self.now()):
-            # What is due at one time arrives in the order sent.
+            # Messages that are due at the same time arrive in the order sent.
             heappush(self._heap, (arrival, next(self._pushed), envelope))
         self._arm()
 
@@ -166,7 +177,7 @@ class Proxy:
             self._timer = asyncio.get_running_loop().call_later(wait, self._deliver)
 
     def _deliver(self) -> None:
-        """Passes on what is due, unless its link was cut meanwhile."""
+        """Forwards the messages that are due, unless their link has been cut in the meantime."""
         now = self.now()
         while self._heap and self._heap[0][0] <= now:
             envelope = heappop(self._heap)[2]

@@ -1,4 +1,4 @@
-"""A run of real processes, from the plan to the joined trace."""
+"""Runs a plan as real processes, and joins their logs into one trace."""
 
 from __future__ import annotations
 
@@ -24,36 +24,36 @@ from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
 CLOCK = "the monotonic clock of one machine"
-"""The clock domain of every process: they run on one machine and read its one clock, which never steps."""
-MOST_NODES = 40
-"""Each is a Python process of some 28 MB that takes a fifth of a second to start."""
+"""The clock domain of every process. They all read one machine's clock, which never steps."""
+MAX_NODES = 40
+"""Each node is a Python process of about 28 MB that takes 0.2 s to start."""
 
 
 def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
-    """Runs it; the joined logs, with what is known of clocks and coverage, and what the faults were.
+    """Runs a plan. Returns the joined trace, with its clocks and coverage, and the nemesis with its faults.
 
-    Not from within an event loop. SIGINT, SIGTERM and SIGHUP end the run, and then do what they would have done.
+    Do not call it from an event loop. SIGINT, SIGTERM and SIGHUP end the run first, and then have their usual effect.
 
     Raises
     ------
-    TracekitError: TK401 for too many nodes; TK402 where there are no signals; TK406 for a schedule that names a process
-        which is not there; TK409 for a node that fails; TK410 for a run that takes longer than `deadline`.
+    TracekitError: TK401 for too many nodes; TK402 without POSIX signals; TK406 if the schedule names a process that
+        does not exist; TK409 if a node fails; TK410 if the run exceeds `deadline`.
     """
     if os.name != "posix":
         raise TracekitError("TK402", "real processes need POSIX signals", at="--transport", want="sim")
-    if len(plan.nodes) > MOST_NODES:
+    if len(plan.nodes) > MAX_NODES:
         raise TracekitError(
             "TK401",
             "too many nodes, where each is a process of this machine",
             at="--nodes, --transport tcp",
             found=str(len(plan.nodes)),
-            want=f"{MOST_NODES} or fewer",
+            want=f"{MAX_NODES} or fewer",
         )
     caught: list[int] = []
     try:
         with TemporaryDirectory(prefix="tracekit-") as folder:
             cluster = asyncio.run(_run(plan, Path(folder), caught))
-            return _joined(cluster), cluster.nemesis
+            return _join_logs(cluster), cluster.nemesis
     except asyncio.CancelledError:
         if not caught:
             raise
@@ -62,7 +62,7 @@ def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
 
 
 def deadline(simulation: Simulation) -> float:
-    """Seconds that a run may take; on an idle machine it takes a twentieth of them."""
+    """The seconds that a run may take. On an idle machine it needs a twentieth of that."""
     return 100.0 + 0.2 * simulation.operations
 
 
@@ -79,7 +79,7 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
             raise TracekitError(
                 "TK410",
                 f"the run did not come to its end within {seconds:.0f} s",
-                found=cluster.done(),
+                found=cluster.describe_progress(),
                 help="the machine may be too busy for so many nodes, or the protocol may be stuck: try --transport sim",
             ) from None
     return cluster
@@ -87,7 +87,7 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
 
 @contextmanager
 def _signals(caught: list[int]) -> Iterator[None]:
-    """Signals that would kill this process at once end the run in order first. (asyncio does so for SIGINT.)"""
+    """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio already does for SIGINT."""
     task, loop = asyncio.current_task(), asyncio.get_running_loop()
     assert task is not None, "this is one"
 
@@ -97,25 +97,25 @@ def _signals(caught: list[int]) -> Iterator[None]:
 
     main = threading.current_thread() is threading.main_thread()
     before = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP) if main}
-    heeded = [number for number, handler in before.items() if handler not in (signal.SIG_IGN, None)]
-    for number in heeded:
+    handled = [number for number, handler in before.items() if handler not in (signal.SIG_IGN, None)]
+    for number in handled:
         loop.add_signal_handler(number, end, number)
     try:
         yield
     finally:
-        for number in heeded:
+        for number in handled:
             loop.remove_signal_handler(number)
             signal.signal(number, before[number])
 
 
-def _joined(cluster: ProcessCluster) -> Trace:
-    """The trace of all logs. Where an event stood in its log says nothing once the logs are gone."""
+def _join_logs(cluster: ProcessCluster) -> Trace:
+    """Joins all logs. File names and line numbers are dropped, because the logs are about to be deleted."""
     traces = [read_trace(path) for path in cluster.logs]
     names = [*cluster.nodes, *cluster.clients]
     trace = join(traces)
     coverage = {name: {"start": True, "end": log.complete} for name, log in zip(names, traces, strict=False)}
     columns = {name: column for name, column in trace.columns.items() if name not in ("source", "line")}
-    if "op" in columns:  # a log without any value has no such column; but its operations have one: nothing
+    if "op" in columns:  # The value column must exist even if no operation has a value.
         columns.setdefault("value", from_values([None] * len(trace)))
     clocks = dict.fromkeys((*names, NEMESIS), CLOCK)
     return replace(trace, columns=columns, run=replace(trace.run, clocks=clocks, coverage=coverage))

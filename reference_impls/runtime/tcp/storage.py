@@ -1,9 +1,10 @@
-"""Stable storage: a journal of what was made stable, one record after the other, forced to the disk.
+"""Stable storage as an append-only journal that is synced to disk.
 
-A process that is killed may have written what it had not yet recorded in its trace. Nobody can have seen it: it had not
-been sent either. So that storage and trace agree on what had happened, such records are taken back (`take_back`), as if
-the kill had come a moment earlier. For this, each record keeps how many events the trace had before it: it stands only
-if one more followed.
+A killed process may have persisted something that it had not yet recorded in its trace. Nobody can have seen that,
+because it had not been sent either. To keep storage and trace consistent, such records are rolled back (`roll_back`),
+as
+if the kill had come slightly earlier. Each record therefore stores how many events the trace had before it, and it only
+counts if another event followed.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from typing import Any
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.tcp.wire import dumps, loads
 
-HEAD = Struct("!QII")
-"""Of a record: events before it, bytes of its body, their checksum."""
+HEADER = Struct("!QII")
+"""A record's header: the number of events before it, and the length and checksum of its body."""
 
 
 class Storage:
@@ -27,11 +28,11 @@ class Storage:
 
     Parameters
     ----------
-    events: how many events the process has recorded so far.
+    events: gives the number of events that the process has recorded so far.
 
     Attributes
     ----------
-    stable: what it holds.
+    stable: the journal's current contents.
     """
 
     def __init__(self, path: Path, events: Callable[[], int]) -> None:
@@ -44,52 +45,52 @@ class Storage:
         _force_folder(path.parent)
 
     def write(self, cells: Mapping[str, Any], log_from: int, entries: Sequence[Any]) -> None:
-        """Carries out a Persist. It is stable once `force` has returned."""
+        """Applies a `Persist`. It is durable once `force` has returned."""
         self.stable.write(cells, log_from, entries)
         body = dumps((dict(cells), log_from, list(entries)))
-        record = HEAD.pack(self._events(), len(body), zlib.crc32(body)) + body
+        record = HEADER.pack(self._events(), len(body), zlib.crc32(body)) + body
         if os.write(self._file, record) != len(record):
             raise OSError("the disk is full")
         self._forced = False
 
     def force(self) -> None:
-        """Everything written is on the disk; a few ms, and nothing where nothing was written since."""
+        """Syncs the journal to disk. That takes a few ms, and is skipped if nothing has been written."""
         if not self._forced:
             os.fsync(self._file)
             self._forced = True
 
     def close(self) -> None:
-        """No more is written."""
+        """Syncs and closes the journal."""
         self.force()
         os.close(self._file)
 
 
 def records(path: Path) -> Iterator[tuple[int, int, bytes]]:
-    """For each whole record: where it begins in the file, how many events were before it, its body."""
+    """Yields each intact record's offset in the file, the number of events before it, and its body."""
     data = path.read_bytes() if path.exists() else b""
     at = 0
-    while len(data) - at >= HEAD.size:
-        events, length, checksum = HEAD.unpack_from(data, at)
-        body = data[at + HEAD.size : at + HEAD.size + length]
+    while len(data) - at >= HEADER.size:
+        events, length, checksum = HEADER.unpack_from(data, at)
+        body = data[at + HEADER.size : at + HEADER.size + length]
         if len(body) < length or zlib.crc32(body) != checksum:
             return
         yield at, events, body
-        at += HEAD.size + length
+        at += HEADER.size + length
 
 
-def take_back(path: Path, events: int) -> None:
-    """Cuts off what a killed process had not finished: a torn record, and those that no event of the trace followed."""
+def roll_back(path: Path, events: int) -> None:
+    """Truncates what a killed process had not finished: a torn record, and records that no event followed."""
     end = 0
     for at, before, body in records(path):
         if before >= events:
             break
-        end = at + HEAD.size + len(body)
+        end = at + HEADER.size + len(body)
     if path.exists():
         os.truncate(path, end)
 
 
 def _force_folder(folder: Path) -> None:
-    """The file's name is on the disk as well."""
+    """Syncs the directory entry of the file."""
     file = os.open(folder, os.O_RDONLY | os.O_CLOEXEC)
     try:
         os.fsync(file)

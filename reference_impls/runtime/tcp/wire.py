@@ -1,9 +1,10 @@
-"""What goes over a connection: frames, each one immutable value, as its length and a pickle that may hold data only.
+"""The wire format. A frame is one immutable value, sent as its length and a pickle that may contain only data.
 
-Pickle keeps tuples, named tuples and dataclasses what they are, which JSON does not. A pickle from anybody could run
-any code; so this reader makes plain containers and objects of these classes only, from modules that are loaded: those
-of the protocols, which are pure, so that making one does nothing (a checkpoint may hold a whole state machine); and
-this package's named tuples, frozen dataclasses and enumerations.
+Unlike JSON, pickle preserves tuples, named tuples and dataclasses. An untrusted pickle could run arbitrary code, so
+this
+reader builds only plain containers and certain classes from modules that are already loaded. These are the protocols'
+classes, which are pure and have no side effects when built (a checkpoint may hold a whole state machine), and this
+package's named tuples, frozen dataclasses and enums.
 """
 
 from __future__ import annotations
@@ -20,16 +21,16 @@ from typing import Any, NamedTuple
 
 PACKAGE = __name__.partition(".")[0]
 LENGTH = Struct("!I")
-LONGEST = 1 << 26
-"""Bytes of one frame; a longer one is nobody's."""
-LONGEST_HELLO = 1 << 12
-"""Bytes that are read of somebody who may be a stranger."""
+MAX_FRAME_BYTES = 1 << 26
+"""The maximum size of a frame. No process of a run sends a longer one."""
+MAX_HELLO_BYTES = 1 << 12
+"""The maximum size of the first frame, which is read before the peer is authenticated."""
 
 
 class Hello(NamedTuple):
-    """How a connection begins: who is at its other end; `secret` proves that it belongs to the run.
+    """The first frame of a connection. It names the process, and `secret` proves that it belongs to the run.
 
-    Text and no pickle, since it may come from a stranger, and a few bytes of pickle can ask for all memory.
+    It is JSON instead of a pickle, because it is untrusted and a few bytes of pickle can exhaust memory.
     """
 
     name: str
@@ -37,13 +38,13 @@ class Hello(NamedTuple):
 
 
 class Start(NamedTuple):
-    """The process may start."""
+    """Tells the process to start."""
 
 
 class Envelope(NamedTuple):
-    """A message on its way; the context tells the receiver's recorder which send it belongs to.
+    """A message in flight. The context tells the receiver's recorder which send it belongs to.
 
-    `message` is pickled once more: the proxy only needs the address.
+    `message` is pickled separately, because the proxy only needs the address.
     """
 
     sender: str
@@ -53,56 +54,56 @@ class Envelope(NamedTuple):
 
 
 class Watch(NamedTuple):
-    """Tell of every event of this name."""
+    """Asks the process to report every event of this name."""
 
     event: str
 
 
-class Told(NamedTuple):
-    """What the parent wants to know: a watched ``event`` of this name, an operation ``completed``, or ``done``."""
+class Notification(NamedTuple):
+    """Tells the parent of a watched ``event`` with this name, a ``completed`` operation, or that it is ``done``."""
 
     what: str
     name: str = ""
 
 
 class Slow(NamedTuple):
-    """From now on every step takes so long."""
+    """Makes every further step take `service_ns`."""
 
     service_ns: int
 
 
 class Ping(NamedTuple):
-    """Answer with a `Pong` when everything that came before is worked off."""
+    """Asks for a `Pong` once all earlier frames have been handled."""
 
     number: int
 
 
 class Pong(NamedTuple):
-    """Everything that came before the `Ping` of this number is worked off, and what it led to is sent."""
+    """Confirms that all frames before the `Ping` with this number were handled, and their output was sent."""
 
     number: int
 
 
 class Stop(NamedTuple):
-    """The run is over."""
+    """Tells the process that the run is over."""
 
 
-Frame = Start | Envelope | Watch | Told | Slow | Ping | Pong | Stop
+Frame = Start | Envelope | Watch | Notification | Slow | Ping | Pong | Stop
 
 
-class Foreign(Exception):
-    """These bytes are not what this package writes."""
+class InvalidFrame(Exception):
+    """The bytes were not written by this package."""
 
 
 class _Reader(pickle.Unpickler):
-    """Makes objects of harmless classes only."""
+    """An unpickler that builds only harmless classes."""
 
     def find_class(self, module: str, name: str) -> Any:
-        found = getattr(sys.modules.get(module), name, None)
-        is_class = isinstance(found, type) and (found.__module__, found.__qualname__) == (module, name)
-        if not is_class or not (found is Random or _is_pure(found) or _is_data(found)):
+        cls = getattr(sys.modules.get(module), name, None)
+        is_class = isinstance(cls, type) and (cls.__module__, cls.__qualname__) == (module, name)
+        if not is_class or not (cls is Random or _is_pure(cls) or _is_data(cls)):
             raise pickle.UnpicklingError(f"{module}.{name} is no class of protocols or their data")
-        return found
+        return cls
 
 
 def _is_pure(kind: Any) -> bool:
@@ -117,67 +118,67 @@ def _is_data(kind: Any) -> bool:
 
 
 def dumps(value: Any) -> bytes:
-    """A value as bytes."""
+    """Serializes a value."""
     return pickle.dumps(value, protocol=5)
 
 
 def loads(data: bytes) -> Any:
-    """The value of bytes that `dumps` made.
+    """Deserializes bytes from `dumps`.
 
     Raises
     ------
-    Foreign: where they are anything else.
+    InvalidFrame: if they are anything else.
     """
     try:
         return _Reader(io.BytesIO(data)).load()
-    except Exception as error:  # what foreign bytes raise has no end: each class whose making fails adds its own
-        raise Foreign(f"{type(error).__name__}: {error}") from None
+    except Exception as error:  # invalid bytes can raise anything, since each constructor adds its own errors
+        raise InvalidFrame(f"{type(error).__name__}: {error}") from None
 
 
 def pack(frame: Frame | Hello) -> bytes:
-    """A frame as it goes over the connection."""
+    """Encodes a frame for the wire."""
     body = json.dumps(frame).encode() if isinstance(frame, Hello) else dumps(frame)
     return LENGTH.pack(len(body)) + body
 
 
 async def receive(reader: StreamReader) -> Frame | None:
-    """The next frame; None where the connection ends.
+    """Reads the next frame, or returns None if the connection ends.
 
     Raises
     ------
-    Foreign: where what comes is no frame.
+    InvalidFrame: if the data is not a frame.
     """
-    body = await _body(reader, LONGEST)
+    body = await _body(reader, MAX_FRAME_BYTES)
     if body is None:
         return None
     frame = loads(body)
     if not isinstance(frame, Frame):
-        raise Foreign(f"a {type(frame).__name__} is no frame")
+        raise InvalidFrame(f"a {type(frame).__name__} is no frame")
     return frame
 
 
 async def receive_hello(reader: StreamReader) -> Hello | None:
-    """The first frame; None where the connection ends before it.
+    """Reads the first frame, or returns None if the connection ends before it.
 
     Raises
     ------
-    Foreign: where what comes is none.
+    InvalidFrame: if the data is not a `Hello`.
     """
-    body = await _body(reader, LONGEST_HELLO)
+    body = await _body(reader, MAX_HELLO_BYTES)
     if body is None:
         return None
     try:
         name, secret = json.loads(body)
     except (ValueError, TypeError, RecursionError) as error:
-        raise Foreign(str(error)) from None
+        raise InvalidFrame(str(error)) from None
     return Hello(str(name), str(secret))
 
 
-async def _body(reader: StreamReader, longest: int) -> bytes | None:
+async def _body(reader: StreamReader, limit: int) -> bytes | None:
     try:
         (length,) = LENGTH.unpack(await reader.readexactly(LENGTH.size))
-        if length > longest:
-            raise Foreign(f"a frame of {length:,} bytes")
+        if length > limit:
+            raise InvalidFrame(f"a frame of {length:,} bytes")
         return await reader.readexactly(length)
     except (IncompleteReadError, ConnectionError):
         return None
