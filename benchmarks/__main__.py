@@ -1,17 +1,18 @@
-"""What tracekit takes beside what else does the same work: ``python -m benchmarks FOLDER [WORD ...]``.
+"""Compares tracekit with other tools that do the same work: ``python -m benchmarks FOLDER [WORD ...]``.
 
-Each line is two whole processes that read the same recording, one after the other: tracekit's, and a peer's; then their
-ratio, by the clock and by the processor (which a busy machine distorts less). With words, only the lines that have one
-of them. FOLDER keeps the recordings (1 GB) for the next time.
+Each line runs two whole processes on the same recording, first tracekit and then a peer. It shows their ratio in wall
+time and in CPU time, which a busy machine distorts less. If words are given, only lines that contain one of them are
+run.
+FOLDER caches the recordings (1 GB).
 
-Where there is a peer, a variable of the environment has its command, which gets the recording as its last argument:
+An environment variable holds each peer's command, which gets the recording as its last argument:
 
-    PORCUPINE   a program with github.com/anishathalye/porcupine; lines of client,function,key,argument,answer,start,end
+    PORCUPINE   a program with github.com/anishathalye/porcupine; lines of client,function,key,argument,result,start,end
     FASTLIN     github.com/solarrabbit99/fastlin
     AWDIT       github.com/lassemoldrup/AWDIT, for causal consistency (CCv)
 
-Elsewhere it is what nobody can do without: reading the columns, parsing the JSON, importing the libraries.
-To measure a change, set BEFORE to the command of another tracekit: then every line is compared with that.
+Lines without a peer are compared with the unavoidable work: reading the columns, parsing the JSON or importing the
+libraries. To measure a change, set BEFORE to the command of another tracekit, and every line is compared with that.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ READ_COLUMNS = "import sys, pyarrow.parquet as parquet\nfor batch in parquet.Par
 PARSE_JSON = "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and orjson.loads(l[l.index(b'{'):])"
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
 otlp.TracesData.FromString(open(sys.argv[1], 'rb').read())"""
-NEEDED = {
+BASELINES = {
     "protobuf": [*PYTHON, PARSE_OTLP],
     "columns": [*PYTHON, READ_COLUMNS],
     "orjson": [*PYTHON, PARSE_JSON],
@@ -39,7 +40,7 @@ NEEDED = {
     "click": [*PYTHON, "import click"],
 }
 PEERS = {"PORCUPINE": ".csv", "FASTLIN": ".fastlin", "AWDIT": ".awdit"}
-"""Endings of the files that they read."""
+"""The suffix of the file that each peer reads."""
 
 SAMPLE = str(Path(__file__).parents[1] / "sample_traces" / "raft-figure8.parquet")
 
@@ -48,13 +49,15 @@ SAMPLE = str(Path(__file__).parents[1] / "sample_traces" / "raft-figure8.parquet
 class Line:
     """A line of the table.
 
-    recording: a name in `benchmarks.recordings`. beside: what tracekit is compared with. fresh: with nothing compiled.
+    recording: a name in `benchmarks.recordings`.
+    baseline: what tracekit is compared with.
+    fresh: whether to run with an empty cache of compiled code.
     """
 
     work: str
     recording: str
     options: str
-    beside: str
+    baseline: str
     fresh: bool = False
 
 
@@ -98,8 +101,8 @@ LINES = (
 
 
 @dataclass(frozen=True)
-class Took:
-    """What a process took: seconds by the clock, seconds of all processors, GiB at the most."""
+class Cost:
+    """What a process used: wall time, CPU time and peak memory."""
 
     clock_s: float
     processor_s: float
@@ -117,29 +120,29 @@ took = time.perf_counter() - began
 print()
 print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
 """
-"""A small process between: the peak of a child's memory is at least that of the process that started it."""
+"""A small intermediate process, because a child's peak memory is at least that of the process that started it."""
 
 
-def measured(command: list[str], folder: Path, runs: int, fresh: bool = False) -> tuple[int, Took]:
-    """Exit code, and the least that a run took. Raises ChildProcessError if it ends without a verdict."""
-    # As an installed tool does, it finds byte code.
+def measure(command: list[str], folder: Path, runs: int, fresh: bool = False) -> tuple[int, Cost]:
+    """Returns the exit code and the cost of the fastest run. Raises ChildProcessError if there is no verdict."""
+    # Allow cached bytecode, which an installed tool has.
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    found: list[tuple[int, Took]] = []
+    results: list[tuple[int, Cost]] = []
     for _ in range(runs):
         with tempfile.TemporaryDirectory() as cache:
             if fresh:
                 environment["TRACEKIT_CACHE"] = cache
             run = [sys.executable, "-S", "-c", MEASURE, *command]
             done = subprocess.run(run, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
-        code, *took = json.loads(done.stdout.splitlines()[-1])
+        code, *cost = json.loads(done.stdout.splitlines()[-1])
         if code not in (0, 1, 3):
             raise ChildProcessError(f"ended with {code}")
-        found.append((code, Took(*took)))
-    return found[-1][0], min((took for _, took in found), key=lambda took: took.clock_s)
+        results.append((code, Cost(*cost)))
+    return results[-1][0], min((cost for _, cost in results), key=lambda cost: cost.clock_s)
 
 
-def compared(line: Line, folder: Path) -> str:
-    """The line with what was measured."""
+def compare(line: Line, folder: Path) -> str:
+    """Measures one line of the table, and formats it."""
     recording = folder / line.recording
     native = str(recording if recording.suffix else recording.with_suffix(".parquet"))
     if line.recording and not Path(native).exists():
@@ -147,19 +150,19 @@ def compared(line: Line, folder: Path) -> str:
         subprocess.run(make, check=True, cwd=Path(__file__).parents[1])
     arguments = ["analyze", native, *shlex.split(line.options)] if line.recording else ["--help"]
     runs = 4 if line.recording != SAMPLE and line.recording else 12
-    code, ours = measured([*TRACEKIT, *arguments], folder, runs, line.fresh)
-    told = f"{line.work:<32} {('holds', 'violated', '', 'unknown')[code]:<8} {ours}"
-    beside = "BEFORE" if "BEFORE" in os.environ else line.beside
-    peer = NEEDED.get(beside) or shlex.split(os.environ.get(beside, ""))
+    code, ours = measure([*TRACEKIT, *arguments], folder, runs, line.fresh)
+    row = f"{line.work:<32} {('holds', 'violated', '', 'unknown')[code]:<8} {ours}"
+    baseline = "BEFORE" if "BEFORE" in os.environ else line.baseline
+    peer = BASELINES.get(baseline) or shlex.split(os.environ.get(baseline, ""))
     if not peer:
-        return f"{told}   {beside} is not set"
-    other = str(recording.with_suffix(PEERS[beside])) if beside in PEERS else native
+        return f"{row}   {baseline} is not set"
+    other = str(recording.with_suffix(PEERS[baseline])) if baseline in PEERS else native
     try:
-        _, theirs = measured([*peer, *(arguments if beside == "BEFORE" else [other])], folder, runs, line.fresh)
+        _, theirs = measure([*peer, *(arguments if baseline == "BEFORE" else [other])], folder, runs, line.fresh)
     except ChildProcessError as error:  # Porcupine runs out of memory on the first line
-        return f"{told}   {beside:<9} {error}"
+        return f"{row}   {baseline:<9} {error}"
     ratios = f"{ours.clock_s / theirs.clock_s:6.2f} {ours.processor_s / theirs.processor_s:6.2f}"
-    return f"{told}   {beside:<9} {theirs} {ratios}"
+    return f"{row}   {baseline:<9} {theirs} {ratios}"
 
 
 def main() -> None:
@@ -172,7 +175,7 @@ def main() -> None:
     print(f"{'1M operations or events':<32} {'verdict':<8} {cost}   {'beside':<9} {cost}  ratios")
     for line in LINES:
         if not words or any(word in line.work for word in words):
-            print(compared(line, folder), flush=True)
+            print(compare(line, folder), flush=True)
 
 
 if __name__ == "__main__":

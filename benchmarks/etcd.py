@@ -1,4 +1,4 @@
-"""Writes etcd's files. It shares no code with their readers, so tests use it as well."""
+"""Writes etcd's file formats. It shares no code with their readers, so tests use it too."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from functools import reduce
 from pathlib import Path
 
 Record = tuple[int, bytes]
-"""Type and payload."""
+"""A record's type and payload."""
 
 TABLE = [reduce(lambda c, _: c >> 1 ^ (0x82F63B78 if c & 1 else 0), range(8), byte) for byte in range(256)]
 
 
 def crc32c(data: bytes, before: int = 0) -> int:
-    """RFC 3720, appendix B.4."""
+    """CRC-32C, as in RFC 3720, appendix B.4."""
     value = before ^ 0xFFFFFFFF
     for byte in data:
         value = TABLE[(value ^ byte) & 255] ^ value >> 8
@@ -52,7 +52,7 @@ def snapshot(term: int, index: int) -> Record:
 
 
 def frames(records: Iterable[Record], checksum: int = 0) -> bytes:
-    """Records as they lie on the disk."""
+    """Encodes records as they are stored on disk."""
     out = bytearray()
     for kind, payload in records:
         checksum = crc32c(payload, checksum)
@@ -63,25 +63,25 @@ def frames(records: Iterable[Record], checksum: int = 0) -> bytes:
 
 
 def header(member: int, cluster: int = 7) -> list[Record]:
-    """The records with which every segment begins."""
+    """The records that every segment starts with."""
     return [(4, b""), (1, _protobuf(member, cluster))]
 
 
 def line(second: float, text: str, **fields: str) -> str:
     """A line of the server log."""
     time = datetime.fromtimestamp(1.8e9 + second, UTC).isoformat(timespec="milliseconds")
-    said = {"level": "info", "ts": time, "caller": "raft/raft.go:700", "msg": text, **fields}
-    return json.dumps(said, separators=(",", ":")) + "\n"
+    record = {"level": "info", "ts": time, "caller": "raft/raft.go:700", "msg": text, **fields}
+    return json.dumps(record, separators=(",", ":")) + "\n"
 
 
 def write_ahead_log(path: Path, size: int) -> None:
-    """Commands of 100 bytes, each committed on its own."""
+    """Writes a log of 100-byte commands, each committed separately."""
     pairs = ((entry(2, i, b"%0100d" % i), state(2, 1, i - 1)) for i in range(1, size // 160))
     path.write_bytes(frames([*header(1), *(record for pair in pairs for record in pair)]))
 
 
 def server_log(path: Path, size: int) -> None:
-    """A vote after every hundred requests."""
+    """Writes a server log with a vote after every hundred requests."""
     with path.open("w") as file:
         for term in range(2, size // 30_000):
             ends = f"logterm: {term - 1}, index: {100 * term}"

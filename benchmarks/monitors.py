@@ -19,7 +19,7 @@ RUNS = (
 
 
 def variants(exact: type[Specification], trace: Trace) -> dict[str, type[Specification]]:
-    """The specification with several windows, and in a form that rejects the last hundredth of the run."""
+    """The specification with several time windows, and a variant that rejects the last hundredth of the run."""
     late = int(trace.columns["true_time_ns"].values[len(trace) * 99 // 100])
 
     class Windows(exact):
@@ -43,9 +43,9 @@ def main() -> None:
         trace = protocols()[protocol].simulate(simulation, None)
         for title, specification in variants(runpy.run_path(str(EXAMPLES / file))[name], trace).items():
             started = time.process_time()
-            (found,) = analyze(trace, checks="monitor", monitors=specification).checks
-            seconds, actions = time.process_time() - started, found.examined["events"]
-            print(f"{protocol}, {title}: {len(trace):,} events, {actions:,} actions, {found.verdict}, {seconds:.1f} s")
+            (result,) = analyze(trace, checks="monitor", monitors=specification).checks
+            seconds, actions = time.process_time() - started, result.examined["events"]
+            print(f"{protocol}, {title}: {len(trace):,} events, {actions:,} actions, {result.verdict}, {seconds:.1f} s")
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""The recordings of the table, the same ones every time; written as a program would that has never heard of tracekit.
+"""The deterministic recordings for the benchmarks. They are written without tracekit, as a third party would.
 
-A peer that reads no Parquet gets the same run in its own format beside it: ``.csv``, ``.fastlin``, ``.awdit``.
+A peer that cannot read Parquet gets the same run in its own format: ``.csv``, ``.fastlin`` or ``.awdit``.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from benchmarks import etcd
 from benchmarks.transactions import Workload
 
 Effect = Callable[[int, float], tuple[str, int, Any, Any]]
-"""What a call does when it takes effect, by its number and a chance: function, key, argument, answer."""
+"""Applies a call, given its number and a random draw. Returns its function, key, argument and result."""
 
 
 def registers(keys: int) -> Effect:
-    """Reads and writes of values that are all different."""
+    """Reads and writes of distinct values."""
     state: dict[int, int] = {}
 
     def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
@@ -44,7 +44,7 @@ def registers(keys: int) -> Effect:
 
 
 def cas_registers(keys: int) -> Effect:
-    """Reads, writes and compare-and-set of five values; where the old value is another, the call fails."""
+    """Reads, writes and compare-and-set over five values. A compare-and-set fails if the old value differs."""
     state: dict[int, int] = {}
 
     def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
@@ -63,7 +63,7 @@ def cas_registers(keys: int) -> Effect:
 
 
 def container(adds: str, takes: str) -> Effect:
-    """A queue or a stack, whose values are all different."""
+    """A queue or a stack of distinct values."""
     members: deque[int] = deque()
 
     def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
@@ -78,7 +78,7 @@ def container(adds: str, takes: str) -> Effect:
 
 
 def calls(path: Path, n: int, clients: int, effect: Effect, stale: bool = False) -> None:
-    """A linearizable history: each call takes effect at a moment between its ends. stale: but for one late read."""
+    """Writes a linearizable history. With `stale`, one read near the end returns an old value."""
     draw = np.random.default_rng(1)
     times = np.cumsum(draw.integers(1, 1000, (2 * -(-n // clients), clients)), axis=0) * 64 + np.arange(clients)
     start, end = times[0::2].ravel()[:n], times[1::2].ravel()[:n]
@@ -86,30 +86,32 @@ def calls(path: Path, n: int, clients: int, effect: Effect, stale: bool = False)
     chances = draw.random(n).tolist()
     for i in np.argsort(start + draw.random(n) * (end - start)).tolist():
         done[i] = effect(i, chances[i])
-    f, key, given, got = (list(column) for column in zip(*done, strict=True))
+    f, key, arguments, results = (list(column) for column in zip(*done, strict=True))
     if stale:
         late = next(i for i in range(int(0.95 * n), n) if f[i] == "read")
         before = [i for i in range(late) if f[i] == "write" and key[i] == key[late] and end[i] < start[late]]
-        got[late] = before[len(before) // 2]
-    write_calls(path.with_suffix(".parquet"), (np.arange(n) % clients, start, end), f, key, given, got)
+        results[late] = before[len(before) // 2]
+    write_calls(path.with_suffix(".parquet"), (np.arange(n) % clients, start, end), f, key, arguments, results)
     with path.with_suffix(".csv").open("w") as file:
-        for row in zip(range(n), f, key, given, got, start.tolist(), end.tolist(), strict=True):
+        for row in zip(range(n), f, key, arguments, results, start.tolist(), end.tolist(), strict=True):
             file.write(f"{row[0] % clients},{','.join('' if v is None else str(v) for v in row[1:])}\n")
     with path.with_suffix(".fastlin").open("w") as file:
         file.write(f"# {'queue' if 'enq' in f else 'stack'}\n")
-        for name, argument, answer, a, b in zip(f, given, got, start.tolist(), end.tolist(), strict=True):
-            value = argument if argument is not None else -1 if answer is None else answer
+        for name, argument, result, a, b in zip(f, arguments, results, start.tolist(), end.tolist(), strict=True):
+            value = argument if argument is not None else -1 if result is None else result
             file.write(f"{name} {value} {a} {b}\n")
 
 
-def write_calls(path: Path, when: tuple[Any, Any, Any], f: Any, key: Any, given: Any, got: Any) -> None:
-    """Invocations and completions by time."""
+def write_calls(path: Path, when: tuple[Any, Any, Any], f: Any, key: Any, arguments: Any, results: Any) -> None:
+    """Writes invocations and completions in time order."""
     client, start, end = when
     names = {"enq": "enqueue", "deq": "dequeue"}
-    kinds = ["fail" if name == "cas" and not answer else "ok" for name, answer in zip(f, got, strict=True)]
-    answers = [got[i] if given[i] is None else given[i] for i in range(len(f))]
+    kinds = ["fail" if name == "cas" and not result else "ok" for name, result in zip(f, results, strict=True)]
+    completed = [results[i] if arguments[i] is None else arguments[i] for i in range(len(f))]
     if "cas" in f:
-        given, answers = ([None if v is None else json.dumps(v) for v in values] for values in (given, answers))
+        arguments, completed = (
+            [None if v is None else json.dumps(v) for v in values] for values in (arguments, completed)
+        )
     shared = {
         "process": pa.array([f"c{c}" for c in client.tolist()]).dictionary_encode(),
         "f": pa.array([names.get(name, name) for name in f]).dictionary_encode(),
@@ -117,20 +119,24 @@ def write_calls(path: Path, when: tuple[Any, Any, Any], f: Any, key: Any, given:
         "op": pa.array(np.arange(len(f))),
     }
     value = pa.string() if "cas" in f else pa.int64()
-    begun = {"kind": pa.array(["invoke"] * len(f)), "value": pa.array(given, value), "true_time_ns": pa.array(start)}
-    ended = {"kind": pa.array(kinds), "value": pa.array(answers, value), "true_time_ns": pa.array(end)}
+    begun = {
+        "kind": pa.array(["invoke"] * len(f)),
+        "value": pa.array(arguments, value),
+        "true_time_ns": pa.array(start),
+    }
+    ended = {"kind": pa.array(kinds), "value": pa.array(completed, value), "true_time_ns": pa.array(end)}
     table = pa.concat_tables([pa.table(shared | begun), pa.table(shared | ended)])
     write(path, table.take(np.argsort(np.concatenate([start, end]), kind="stable")))
 
 
 def write(path: Path, table: pa.Table, processes: list[str] | None = None) -> None:
-    """A complete trace."""
+    """Writes a table as a complete trace."""
     metadata = {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.processes": json.dumps(processes or [])}
     pq.write_table(table.replace_schema_metadata(metadata), path, compression="zstd", row_group_size=1 << 20)
 
 
 def causal(path: Path, n: int, sessions: int) -> None:
-    """A store with one replica a session: each applies all writes in one order, but late; its own it sees at once."""
+    """A store with one replica per session. Each applies all writes in one order with a lag, and its own at once."""
     draw = np.random.default_rng(1)
     lag = np.sort(draw.integers(0, 50, sessions)).tolist()
     session, key = draw.integers(0, sessions, n).tolist(), draw.integers(0, 1000, n).tolist()
@@ -143,17 +149,17 @@ def causal(path: Path, n: int, sessions: int) -> None:
             own[s, k] = i
         else:
             value[i] = max(own.get((s, k), -1), writes[k][bisect_right(writes[k], i - lag[s]) - 1])
-    given = [v if name == "write" else None for name, v in zip(f, value, strict=True)]
+    arguments = [v if name == "write" else None for name, v in zip(f, value, strict=True)]
     when = np.array(session), 2 * np.arange(n), 2 * np.arange(n) + 1
-    write_calls(path.with_suffix(".parquet"), when, f, key, given, [None if v < 0 else v for v in value])
+    write_calls(path.with_suffix(".parquet"), when, f, key, arguments, [None if v < 0 else v for v in value])
     lines: list[list[str]] = [[] for _ in range(sessions)]
     for s, name, k, v in zip(session, f, key, value, strict=True):
-        lines[s].append(f"{name[0]} {k} {v + 1}\n")  # 0 is what a key holds at first
+        lines[s].append(f"{name[0]} {k} {v + 1}\n")  # 0 is a key's initial value
     path.with_suffix(".awdit").write_text("=====\n".join("-----\n".join(transactions) for transactions in lines))
 
 
 def crowd(path: Path, n: int, processes: int) -> None:
-    """Messages between very many processes, as with one process for each request; no clocks."""
+    """Messages among very many processes, as with one process per request. There are no clocks."""
     draw, messages = np.random.default_rng(1), np.arange(n // 2)
     sender = draw.integers(0, processes, n // 2)
     receiver = (sender + draw.integers(1, processes, n // 2)) % processes
@@ -164,12 +170,12 @@ def crowd(path: Path, n: int, processes: int) -> None:
         "kind": pa.DictionaryArray.from_arrays(np.repeat([0, 1], n // 2), ["send", "receive"]),
         "message": np.tile(messages, 2),
     }
-    moments = np.append(messages, messages + draw.integers(1, 200, n // 2))
-    write(path, pa.table(columns).take(np.argsort(moments, kind="stable")))
+    times = np.append(messages, messages + draw.integers(1, 200, n // 2))
+    write(path, pa.table(columns).take(np.argsort(times, kind="stable")))
 
 
 def clocks(path: Path, n: int, processes: int) -> None:
-    """Messages between processes, three of ten events a send, with Lamport and vector timestamps."""
+    """Messages with Lamport and vector timestamps. Three in ten events are sends."""
     import numba
 
     @numba.njit
@@ -211,20 +217,20 @@ def clocks(path: Path, n: int, processes: int) -> None:
 
 
 def simulated(path: Path, operations: int) -> None:
-    """Raft with faults, on our simulator."""
+    """A simulated Raft run with faults."""
     run = ["simulate", "raft", "--seed", "7", "--operations", str(operations), "-o", str(path)]
     subprocess.run([sys.executable, "-m", "tracekit", *run], check=True, stdout=subprocess.DEVNULL)
 
 
 def lines(path: Path, n: int, make: Callable[[int], Iterator[str]], mapping: str = "") -> None:
-    """A log of texts, and the mapping that reads it."""
+    """Writes a text log, and the mapping that reads it."""
     with path.open("w") as file:
         file.writelines(make(n))
     path.with_suffix(".toml").write_text(mapping)
 
 
 def shiviz(n: int) -> Iterator[str]:
-    """Ten hosts, three of ten events receive; every event has words of its own, as in real logs."""
+    """Ten hosts, where three in ten events are receives. As in real logs, every event has its own text."""
     rng, now = random.Random(1), [[0] * 10 for _ in range(10)]
     for i in range(n):
         host = rng.randrange(10)
@@ -255,7 +261,7 @@ peer = "msg.to"
 
 
 def pairs(n: int) -> Iterator[str]:
-    """Text with pairs in it."""
+    """Text lines with key=value pairs."""
     for i in range(n):
         time = f"{i // 60000:02}:{i // 1000 % 60:02}.{i % 1000:03}"
         yield f"2026-01-01T00:{time}Z INFO replica: node=n{i % 5} seq={i} term={i // 1000} state=follower\n"
@@ -275,7 +281,7 @@ time_ns = { column = "time", unit = "iso" }
 
 
 def zookeeper(folder: Path, n: int) -> None:
-    """The data folder of a ZooKeeper server that has set a thousand znodes again and again."""
+    """The data folder of a ZooKeeper server that has repeatedly set a thousand znodes."""
     (folder / "version-2").mkdir(parents=True, exist_ok=True)
     with (folder / "version-2/log.100000001").open("wb") as file:
         file.write(struct.pack(">4siq", b"ZKLG", 2, 0))
@@ -285,7 +291,7 @@ def zookeeper(folder: Path, n: int) -> None:
 
 
 def otlp(n: int) -> Iterator[str]:
-    """Export requests of 500 spans with three attributes each. A request passes through three services in 5 spans."""
+    """Export requests of 500 spans with three attributes each. Each trace has 5 spans across three services."""
     hops = (("shop", 2), ("shop", 3), ("cart", 2), ("cart", 3), ("bank", 2))
 
     def attributes(named: dict[str, str | int]) -> list[object]:

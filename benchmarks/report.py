@@ -1,9 +1,9 @@
-"""How fast the HTML report of a run is: its size, and what a browser needs to show and to move it.
+"""Measures the HTML report of a run: its size, and how long a browser takes to show it and to move it.
 
     python -m benchmarks.report FOLDER [TRACE ...]          (needs Chromium and playwright)
 
-Without traces it measures three recordings of `benchmarks.recordings`, which FOLDER keeps, each beside its bars.
-"First picture" is when the lanes are drawn and can be moved; "usable" is when every field is unpacked as well.
+Without traces, it measures three recordings from `benchmarks.recordings` against their limits. FOLDER caches them.
+"First picture" is when the lanes are drawn and can be moved. "Usable" is when every field is unpacked too.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tracekit.inputs.reading import read_trace
 from tracekit.report.html import write_report
 
 SHIVIZ = "ShiViz, measured earlier on 10,000 events: usable after 10,200 ms, 48,886 elements"
-BARS: dict[str, dict[str, float]] = {
+LIMITS: dict[str, dict[str, float]] = {
     "raft-tiny.parquet": {"usable, ms": 1000},
     "raft.parquet": {
         "file, MB": 12, "first picture, ms": 1000, "usable, ms": 3000, "zoom frame, ms": 50, "pan frame, ms": 50,
@@ -66,31 +66,31 @@ MOVE = """async () => {
 }"""
 
 
-def measured(browser: Any, page_file: Path) -> dict[str, float]:
-    """Times in milliseconds, memory in MB."""
+def measure(browser: Any, page_file: Path) -> dict[str, float]:
+    """Visits the page once. Times are in milliseconds, and memory is in MB."""
     page = browser.new_page(viewport={"width": 1440, "height": 900})
     page.add_init_script(WATCH)
     page.goto(page_file.as_uri(), wait_until="commit")
     page.wait_for_selector("html[data-read]", state="attached", timeout=120_000)
-    found: dict[str, float] = page.evaluate(MOVE)
+    figures: dict[str, float] = page.evaluate(MOVE)
     page.close()
-    return found
+    return figures
 
 
 def report(browser: Any, trace: Path, page: Path) -> None:
-    """Prints the medians of a few visits, each beside its bar."""
+    """Prints the medians of a few visits, each next to its limit."""
     execution = Execution(read_trace(trace))
     result = analyze(execution)
     started = time.perf_counter()
     write_report(result, execution, page)
-    found = {"written, s": time.perf_counter() - started, "file, MB": page.stat().st_size / 1e6}
-    visits = [measured(browser, page) for _ in range(VISITS)]
-    found |= {name: statistics.median(visit[name] for visit in visits) for name in visits[0]}
+    figures = {"written, s": time.perf_counter() - started, "file, MB": page.stat().st_size / 1e6}
+    visits = [measure(browser, page) for _ in range(VISITS)]
+    figures |= {name: statistics.median(visit[name] for visit in visits) for name in visits[0]}
     print(f"\n{trace.name}: {len(execution.trace):,} events")
-    for name, value in found.items():
-        bar = BARS.get(trace.name, {}).get(name)
-        beside = f"   bar {bar:>5,}   {'met' if value < bar else 'MISSED'}" if bar else ""
-        print(f"  {name:<20}{value:>9,.1f}{beside}", flush=True)
+    for name, value in figures.items():
+        limit = LIMITS.get(trace.name, {}).get(name)
+        verdict = f"   bar {limit:>5,}   {'met' if value < limit else 'MISSED'}" if limit else ""
+        print(f"  {name:<20}{value:>9,.1f}{verdict}", flush=True)
 
 
 def main() -> None:
@@ -99,7 +99,7 @@ def main() -> None:
         raise SystemExit(__doc__)
     folder, traces = Path(sys.argv[1]).absolute(), [Path(name) for name in sys.argv[2:]]
     folder.mkdir(parents=True, exist_ok=True)
-    for name in () if traces else BARS:
+    for name in () if traces else LIMITS:
         traces.append(folder / name)
         if not traces[-1].exists():
             RECORDINGS[name](traces[-1])

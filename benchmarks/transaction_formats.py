@@ -1,4 +1,4 @@
-"""CPU seconds to read a million operations in each format of transactions: python -m benchmarks.transaction_formats"""
+"""CPU seconds to read a million operations in each transaction format: python -m benchmarks.transaction_formats"""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ OPERATIONS, SESSIONS = 1_000_000, 10
 
 
 def main() -> None:
-    """Prints a line for each format and size of transaction; the best of three readings."""
+    """Prints the best of three times for each format and transaction size."""
     random = Random(1)
     steps: list[Step] = [(random.choice("rw"), random.randrange(10_000), n + 1) for n in range(OPERATIONS)]
     formats()

@@ -1,4 +1,4 @@
-"""Histories of a correct transactional store, of any size. Tests use them as well."""
+"""Generates histories of any size for a correct transactional store. Tests use them too."""
 
 from __future__ import annotations
 
@@ -16,16 +16,17 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 APPENDS = 32
-"""After so many, clients turn to a new list, as Elle's do."""
+"""After this many appends, clients move on to a new list, as Elle's do."""
 
 
 @dataclass(frozen=True)
 class Workload:
-    """Half of the steps are reads. Sessions differ in speed, by up to a factor of three.
+    """A workload in which half of the steps are reads, and sessions differ in speed by up to a factor of three.
 
-    snapshots: snapshot isolation instead of serializability. timed: else only completions, session after session.
-    hot: 1 for keys that are all as likely; more for a few that most transactions use.
-    lag: how much older a snapshot may be than its transaction, which takes about 1000.
+    snapshots: use snapshot isolation instead of serializability.
+    timed: record invocations and times. Otherwise there are only completions, grouped by session.
+    hot: 1 for uniformly chosen keys, and more for a few keys that most transactions use.
+    lag: how much older than its transaction a snapshot may be. A transaction takes about 1000.
     """
 
     txns: int
@@ -46,7 +47,7 @@ class Workload:
         pq.write_table(table if self.timed else table.drop_columns("index"), path)
 
     def events(self) -> Iterator[dict[str, Any]]:
-        """In the order of commits; `index` is the time."""
+        """Yields the events in commit order. `index` is the time."""
         random, store = Random(self.seed), _Store(self)
         pace = [random.randint(1000, 3000) for _ in range(self.sessions)]
         running = [(session + 1, 0, session) for session in range(self.sessions)]
@@ -66,7 +67,7 @@ class Workload:
 
 
 class _Store:
-    """Keeps all versions; of two that write one key the first to commit wins."""
+    """Keeps all versions. Of two transactions that write the same key, the first committer wins."""
 
     def __init__(self, workload: Workload) -> None:
         self.workload, self.values, self.keys = workload, count(1), list(range(workload.keys))
