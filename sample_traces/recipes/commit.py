@@ -12,28 +12,30 @@ from .sample import Row, Sample, simulated, trace
 
 
 def site(process: str, name: str, kind: str = "internal", **fields: Any) -> Row:
-    """What a process does about transaction t7."""
+    """An event of a process about transaction t7."""
     plain = ("message", "peer")
     named = {k if k in plain else f"commit.{k}": v for k, v in {"txn": "t7", **fields}.items()}
     return {"process": process, "kind": kind, "name": f"commit.{name}", **named}
 
 
-def exchange(sender: str, receiver: str, message: int, name: str, said: Row | None = None, **fields: Any) -> list[Row]:
-    """A message about t7: `said` is in it, `fields` are what the receiver does then."""
-    said = {f"message_{k}": v for k, v in (said or {}).items()}
-    sent = site(sender, name, "send", message=message, peer=receiver, **said)
-    return [sent, site(receiver, name, "receive", message=message, peer=sender, **said, **fields)]
+def exchange(
+    sender: str, receiver: str, message: int, name: str, content: Row | None = None, **fields: Any
+) -> list[Row]:
+    """A message about t7. `content` is its payload, and `fields` are what the receiver does in response."""
+    content = {f"message_{k}": v for k, v in (content or {}).items()}
+    sent = site(sender, name, "send", message=message, peer=receiver, **content)
+    return [sent, site(receiver, name, "receive", message=message, peer=sender, **content, **fields)]
 
 
 def earlier(rows: list[Row]) -> list[Row]:
-    """The same about t6, which shows that such events are recorded."""
+    """The same rows for an earlier transaction t6, which shows that such events are recorded."""
     return [
         {**row, "commit.txn": "t6", **({"message": row["message"] + 100} if "message" in row else {})} for row in rows
     ]
 
 
 def commitments() -> Iterator[Sample]:
-    """Breaches of the rules of atomic commitment: n1 asks n2 for its vote on t7."""
+    """Violations of atomic commitment, in which n1 asks n2 for its vote on t7."""
     begin = site("n1", "begin", participants=["n1", "n2"], vote="yes", held=["k1"])
     asked = [begin, *exchange("n1", "n2", 1, "vote_request", vote="yes", held=["k2"])]
     voted = [*asked, *exchange("n2", "n1", 2, "vote", {"vote": "yes"})]

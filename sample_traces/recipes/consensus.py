@@ -97,7 +97,7 @@ GENERALS = tuple(
 
 
 def paxos() -> Iterator[Sample]:
-    """Breaches of Paxos' rules that show most clearly in a few events."""
+    """Paxos violations that are clearest in a few events."""
     learn: Row = {"kind": "internal", "name": "paxos.learn", "paxos.instance": 1}
     rows = [{"process": f"n{i}", **learn, "paxos.value": value} for i, value in ((1, "x"), (2, "y"))]
     check, anomaly = "paxos.agreement", "two-values-chosen"
@@ -106,9 +106,9 @@ def paxos() -> Iterator[Sample]:
 
 
 def pbft() -> Iterator[Sample]:
-    """A breach of PBFT's rules that takes many requests to show in a run."""
-    said = {"kind": "internal", "name": "pbft.checkpoint", "pbft.sequence": 10}
-    rows = [{"process": name, **said, "pbft.state": state} for name, state in (("n2", "s1"), ("n3", "s2"))]
+    """A PBFT violation that a simulated run would need many requests to show."""
+    checkpoint = {"kind": "internal", "name": "pbft.checkpoint", "pbft.sequence": 10}
+    rows = [{"process": name, **checkpoint, "pbft.state": state} for name, state in (("n2", "s1"), ("n3", "s2"))]
     check, anomaly = "pbft.checkpoint", "checkpoints-differ"
     make = partial(trace, rows, protocol="pbft", n=4, f=1, claims=(check,))
     yield Sample(f"pbft-{anomaly}", "Two replicas have different states at a checkpoint.", check, anomaly, make)

@@ -14,14 +14,14 @@ def hash_tables() -> Iterator[Sample]:
     """Rings of three hosts, each with one node, that lose nodes and keys."""
 
     def rows(text: str) -> list[Row]:
-        """``n1 state node=10 successor=25, n2 store key=k7``: events in the order of one recorder."""
-        found: list[Row] = []
-        for index, (process, name, *said) in enumerate(map(str.split, text.split(", "))):
+        """Parses ``n1 state node=10 successor=25, n2 store key=k7`` into events in one recorder's order."""
+        events: list[Row] = []
+        for index, (process, name, *pairs) in enumerate(map(str.split, text.split(", "))):
             fields = {
-                f"dht.{field}": int(v) if v.isdigit() else v for field, _, v in (word.partition("=") for word in said)
+                f"dht.{field}": int(v) if v.isdigit() else v for field, _, v in (word.partition("=") for word in pairs)
             }
-            found.append({"process": process, "kind": "internal", "name": f"dht.{name}", "index": index, **fields})
-        return found
+            events.append({"process": process, "kind": "internal", "name": f"dht.{name}", "index": index, **fields})
+        return events
 
     one, two, three = (f"n{i} state node={node} successor={successor}" for i, node, successor in
                        ((1, 10, 25), (2, 25, 40), (3, 40, 10)))  # fmt: skip

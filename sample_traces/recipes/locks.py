@@ -12,14 +12,14 @@ from .sample import Row, Sample, simulated, trace
 
 
 def lock_row(process: str, name: str, **fields: Any) -> Row:
-    """An event about lock l1; its times and its place in one recorder's order go by their own names."""
+    """An event about lock l1. The fields `index` and `time_ns` get no ``lock.`` prefix."""
     plain = {k: fields.pop(k) for k in ("index", "time_ns") if k in fields}
     named = {f"lock.{k}": v for k, v in {"name": "l1", **fields}.items()}
     return {"process": process, "kind": "internal", "name": f"lock.{name}", **plain, **named}
 
 
 def locks() -> Iterator[Sample]:
-    """Breaches of the rules for locks: a server, two clients, and a storage that they write to."""
+    """Lock violations, with a server, two clients and a storage that they write to."""
     first, second = {"holder": "c1", "token": 1}, {"holder": "c2", "token": 2}
     lease = {"lease_ns": 400_000_000}
     expired = [lock_row("server", "grant", **first), lock_row("server", "expire", **first)]

@@ -9,7 +9,7 @@ from .sample import Row, Sample, trace
 
 
 def ping(**changed: Row) -> list[Row]:
-    """a sends a message to b, which receives it; b goes on. Clocks are right but for what is changed."""
+    """a sends a message to b, which receives it and continues. The clocks are correct except for `changed`."""
     rows = {
         "first": {"process": "a", "kind": "internal", "lamport": 1, "vclock": [1, 0]},
         "send": {"process": "a", "kind": "send", "message": 7, "peer": "b", "lamport": 2, "vclock": [2, 0]},
@@ -20,7 +20,7 @@ def ping(**changed: Row) -> list[Row]:
 
 
 def clocks() -> Iterator[Sample]:
-    """Mistakes in recorded clocks."""
+    """Errors in recorded clocks."""
     lamport, vector = "clock.lamport", "clock.vector"
     for name, about, check, anomaly, changed in (
         ("lamport-went-back", "b's Lamport clock falls from 3 to 2.", lamport, "clock-went-back",
@@ -36,7 +36,7 @@ def clocks() -> Iterator[Sample]:
     whole = {"coverage": {process: {"start": True, "end": True} for process in "ab"}}
     for name, about, check, anomaly, rows, run in (
         ("lamport-missing-increment", "Two events of b have the same timestamp; its others show that events tick.",
-         lamport, "missing-increment", [*ping(), *goes_on(5, 6, 7, 7)], whole),
+         lamport, "missing-increment", [*ping(), *later_events(5, 6, 7, 7)], whole),
         ("lamport-restart-reset", "b's clock begins anew when b restarts.", lamport, "restart-reset-clock",
          [*ping(), {"process": "b", "kind": "crash"}, {"process": "b", "kind": "restart", "lamport": 1}], {}),
         ("vector-restart-reset", "b's clock begins anew when b restarts.", vector, "restart-reset-clock",
@@ -55,7 +55,7 @@ def clocks() -> Iterator[Sample]:
 
 
 def hybrid_clocks() -> Iterator[Sample]:
-    """A mistake in hybrid clocks: b's own clock is behind a's, and b does not take what the message brings."""
+    """An error in hybrid clocks: b's physical clock is behind a's, and b ignores the message's timestamp."""
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
     stamps = ((1000, 0), (1000, 1), (990, 0), (991, 0))
     rows = [{**row, "hlc.physical_ns": at, "hlc.logical": c} for row, (at, c) in zip(plain, stamps, strict=True)]
@@ -65,13 +65,13 @@ def hybrid_clocks() -> Iterator[Sample]:
     )  # fmt: skip
 
 
-def goes_on(*stamps: int) -> list[Row]:
+def later_events(*stamps: int) -> list[Row]:
     """Internal events of b with these Lamport timestamps."""
     return [{"process": "b", "kind": "internal", "lamport": stamp} for stamp in stamps]
 
 
 def channels() -> Iterator[Sample]:
-    """What channels may not do."""
+    """Violations of channel guarantees."""
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
     send, receive = plain[1], plain[2]
     reliable = {"channels": {"reliable": True}}
@@ -94,7 +94,7 @@ def channels() -> Iterator[Sample]:
 
 
 def declared_bounds() -> Iterator[Sample]:
-    """What is wrong only because the run declares more than channels and clocks give by themselves."""
+    """Violations of bounds and guarantees that apply only because the run declares them."""
     plain = [{k: v for k, v in row.items() if k not in ("lamport", "vclock")} for row in ping()]
     send, receive = plain[1], plain[2]
     late = [{**send, "time_ns": 1_000_000}, {**receive, "time_ns": 31_000_000}]

@@ -107,13 +107,13 @@ def node(process: str, name: str, **fields: Any) -> Row:
 
 
 def log(start: int, *terms: int, digests: str | None = None) -> Row:
-    """A log change: entries of these terms from an index on; commands are named after their place unless given."""
+    """A log change that writes entries of these terms from an index on. Commands are named by position by default."""
     commands = [f"x{start + i}" for i in range(len(terms))] if digests is None else list(digests)
     return {"log_from": start, "entry_terms": list(terms), "entry_digests": commands}
 
 
 def raft() -> Iterator[Sample]:
-    """Breaches of Raft's rules that no mutant of the reference implementation shows by itself."""
+    """Raft violations that no mutant of the reference implementation shows by itself."""
     for anomaly, check, about, rows in (
         ("two-leaders-in-term", "raft.election-safety", "n1 and n2 both lead term 4.", [
             node("n1", "become_leader", term=4, role="leader"), node("n2", "become_leader", term=4, role="leader")]),
@@ -179,8 +179,8 @@ def ensembles() -> Iterator[Sample]:
     """ZooKeeper servers that disagree."""
 
     def row(process: str, name: str, **fields: int) -> Row:
-        said = {f"zab.{field}": value for field, value in fields.items()}
-        return {"process": process, "kind": "internal", "name": f"zab.{name}", **said}
+        named = {f"zab.{field}": value for field, value in fields.items()}
+        return {"process": process, "kind": "internal", "name": f"zab.{name}", **named}
 
     def disk(process: str, *zxids: int, digest: int = 17) -> list[Row]:
         return [row(process, "snapshot", zxid=0), *(row(process, "log", zxid=zxid, digest=digest) for zxid in zxids)]

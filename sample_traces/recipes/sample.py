@@ -1,4 +1,4 @@
-"""What a sample is, and the two ways to make one: simulate it, or write out its events."""
+"""The definition of a sample, and the two ways to make one: by simulation, or by listing its events."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Row = dict[str, Any]
 
 @dataclass(frozen=True)
 class Sample:
-    """One file: what it shows, the check and the anomaly that it is about, and how it is made."""
+    """One sample file: what it shows, its check and anomaly, and how it is made."""
 
     name: str
     about: str
@@ -32,7 +32,7 @@ class Sample:
 
 
 def simulated(name: str, about: str, check: str, anomaly: str, settings: Simulation, protocol: str = "raft") -> Sample:
-    """A run of a reference protocol; file and command are named after each other."""
+    """A run of a reference protocol. The recorded command writes to the sample's file name."""
     words = ["tracekit", "simulate", protocol, "--nodes", str(settings.nodes), "--seed", str(settings.seed)]
     words += ["--network", settings.network] if settings.network != protocols()[protocol].networks[0] else []
     words += ["--mutant", settings.mutant] if settings.mutant else []
@@ -42,14 +42,14 @@ def simulated(name: str, about: str, check: str, anomaly: str, settings: Simulat
     words += ["-o", f"{name}.parquet"]
 
     def make() -> Trace:
-        with chdir(FOLDER.parent):  # where schedules of faults are named from
+        with chdir(FOLDER.parent):  # fault schedules are relative to this folder
             return protocols()[protocol].simulate(settings, None)
 
     return Sample(name, about, check, anomaly, make, shlex.join(words), settings.seed)
 
 
 def trace(rows: list[Row], processes: Sequence[str] = (), **run: Any) -> Trace:
-    """Rows as a trace of the processes that occur, unless others are given."""
+    """Builds a trace from rows. By default its processes are those that occur in them."""
     builder = TraceBuilder(processes or list(dict.fromkeys(row["process"] for row in rows)), Run(**run))
     for row in rows:
         builder.add(row)

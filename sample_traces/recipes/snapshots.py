@@ -12,7 +12,7 @@ from .sample import Row, Sample, simulated, trace
 
 
 def snapshot_row(process: str, name: str, kind: str = "internal", **fields: Any) -> Row:
-    """A recording or a channel state of snapshot 1."""
+    """A recorded process state or channel state of snapshot 1."""
     named = {"snapshot.id": 1, **{f"snapshot.{k}": v for k, v in fields.items()}}
     return {"process": process, "kind": kind, "name": f"snapshot.{name}", **named}
 
@@ -27,7 +27,7 @@ def message_rows(
 
 
 def steps() -> dict[str, Row]:
-    """What may happen while a, with 20 of 100, and b take a snapshot; 10 are on their way from b to a."""
+    """The possible events while a, with 20 of 100, and b take a snapshot. 10 are in flight from b to a."""
     start = {"kind": "internal", "name": "snapshot.init"}
     rows: dict[str, Row] = {
         "init-a": {"process": "a", **start, "snapshot.outgoing": ["b"], "snapshot.total": 100},
@@ -51,12 +51,12 @@ def steps() -> dict[str, Row]:
 
 
 def snapshots() -> Iterator[Sample]:
-    """Breaches of the rules for snapshots, each in the smallest snapshot of two processes that shows it."""
+    """Snapshot violations, each in the smallest two-process snapshot that shows it."""
     begin = "send-money-ba record-a send-marker-ab take-marker-ab record-b state-b send-marker-ba"
     end = "take-money-ba take-marker-ba state-a"
     answer = "record-b state-b send-marker-ba take-marker-ba"
     more = "take-marker-ba state-a"
-    # A snapshot before, in which both record whatever they do: only then is it evidence that an event is missing
+    # In an earlier snapshot both record everything. Only that makes a missing event evidence.
     earlier = [
         {**steps()[step], **({"snapshot.id": 0} if "snapshot.id" in steps()[step] else {})}
         for step in f"{begin} {end}".split()
@@ -115,7 +115,7 @@ def snapshots() -> Iterator[Sample]:
 
 
 def colored_snapshots() -> Iterator[Sample]:
-    """Breaches of the rules for snapshots with coloured messages: a sends b a message."""
+    """Violations of snapshots with coloured messages, in which a sends b a message."""
     check, a, b = "snapshot.lai-yang", snapshot_row("a", "record"), snapshot_row("b", "record")
     white, red = message_rows("a", "b", 7, color=0), message_rows("a", "b", 7, color=1)
     for anomaly, about, rows in (

@@ -12,7 +12,7 @@ from .sample import Row, Sample, simulated, trace
 
 
 def history(*operations: tuple[str, str, Any, int, int]) -> list[Row]:
-    """Operations (process, f, value, start, end) as invoke and ok events; the value of a read is what it returned."""
+    """Turns (process, f, value, start, end) into invoke and ok events. A read's value is what it returned."""
     rows: list[Row] = []
     for process, f, value, start, end in operations:
         asked = {
@@ -27,7 +27,7 @@ def history(*operations: tuple[str, str, Any, int, int]) -> list[Row]:
 
 
 def histories() -> Iterator[Sample]:
-    """What clients of a register saw, and of a set."""
+    """Histories of a register and of a set."""
     both = [("c1", "write", "1", 0, 100), ("c2", "write", "2", 0, 100)]
     for name, anomaly, about, operations in (
         ("stale-read", "stale-read", "A read returns 1 after the write of 2 had completed.", [
@@ -45,17 +45,17 @@ def histories() -> Iterator[Sample]:
         model = f"{'cas-register' if name == 'two-cas' else 'register'}:initial=nil"
         make = partial(trace, rows, model=model)
         yield Sample(f"history-{name}", about, "consistency.linearizable", anomaly, make)
-    told = history(
+    set_history = history(
         ("c1", "broadcast", "1", 0, 10), ("c2", "broadcast", "2", 0, 10), ("c1", "read", "[1,2]", 20, 30),
         ("c2", "read", "[2]", 40, 50),
     )  # fmt: skip
     about = "What was broadcast, and read by one client, is missing in the last read."
-    make = partial(trace, told, model="set")
+    make = partial(trace, set_history, model="set")
     yield Sample("history-lost-element", about, "consistency.durability", "lost-elements", make)
 
 
 def session_rows(text: str) -> list[Row]:
-    """``s1 w x 1, s2 r x nil``: operations one after the other, each of a session, at a key."""
+    """Parses ``s1 w x 1, s2 r x nil`` into sequential operations, each with its session and key."""
     rows: list[Row] = []
     for step in text.split(", "):
         process, f, key, value = step.split()
@@ -66,7 +66,7 @@ def session_rows(text: str) -> list[Row]:
 
 
 def sessions() -> Iterator[Sample]:
-    """What sessions of a store saw that weaker models forbid; the names of patterns are those of the papers."""
+    """Histories that even weaker models forbid. The patterns are named as in the papers."""
     for check, anomaly, about, text in (
         ("consistency.causal", "CyclicCO", "Each of two clients read what the other wrote only later.",
          "s1 r x 1, s1 w y 1, s2 r y 1, s2 w x 1"),

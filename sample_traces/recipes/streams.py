@@ -9,11 +9,11 @@ from .sample import Row, Sample, trace
 
 
 def broadcasts() -> Iterator[Sample]:
-    """Messages to all that are delivered wrongly."""
+    """Broadcasts that are delivered incorrectly."""
 
     def row(process: str, name: str, message: str, index: int) -> Row:
-        said = {"name": f"broadcast.{name}", "broadcast.message": message, "index": index}
-        return {"process": process, "kind": "internal", **said}
+        fields = {"name": f"broadcast.{name}", "broadcast.message": message, "index": index}
+        return {"process": process, "kind": "internal", **fields}
 
     sent = [row("a", "broadcast", "m1", 0), row("a", "deliver", "m1", 1), row("b", "deliver", "m1", 2)]
     both = [*sent, row("b", "broadcast", "m2", 3), row("b", "deliver", "m2", 4), row("c", "deliver", "m2", 5)]
@@ -42,16 +42,16 @@ def watches() -> Iterator[Sample]:
 
 
 def partitions() -> Iterator[Sample]:
-    """Append-only logs that lose records, and consumers that do not keep to their partitions."""
+    """Append-only logs that lose records, and consumers that read outside their partitions."""
 
     def rows(text: str) -> list[Row]:
-        """``w append 3 73, c1 assign``: events of the partition orders/0, in the order of one recorder."""
-        found: list[Row] = []
-        for index, (process, name, *place) in enumerate(map(str.split, text.split(", "))):
-            said = dict(zip(("partition.offset", "partition.record"), map(int, place), strict=False))
+        """Parses ``w append 3 73, c1 assign`` into events of the partition orders/0, in one recorder's order."""
+        events: list[Row] = []
+        for index, (process, name, *numbers) in enumerate(map(str.split, text.split(", "))):
+            fields = dict(zip(("partition.offset", "partition.record"), map(int, numbers), strict=False))
             common = {"process": process, "kind": "internal", "name": f"partition.{name}", "index": index}
-            found.append({**common, "partition.name": "orders/0", **said})
-        return found
+            events.append({**common, "partition.name": "orders/0", **fields})
+        return events
 
     sent = "w append 1 71, w append 2 72, w append 3 73, c1 assign, c1 deliver 1 71"
     for anomaly, check, about, text in (
