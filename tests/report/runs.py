@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Result, TraceSummary, Violation
 from tracekit.trace.builder import TraceBuilder
@@ -110,10 +111,10 @@ def figure8() -> tuple[Result, Execution]:
         ]
     )
     edges = (
-        execution.edge(appended, stored2, "message m-207"),
+        execution.edge(appended, stored2, Statement(Link.MESSAGE, "message m-207")),
         execution.edge(own, leads, "n5 crashes, n1 restarts"),
-        execution.edge(leads, stored3, "message m-244"),
-        execution.edge(stored3, committed, "message m-251, acknowledgement"),
+        execution.edge(leads, stored3, Statement(Link.MESSAGE, "message m-244")),
+        execution.edge(stored3, committed, Statement(Link.MESSAGE, "message m-251, acknowledgement")),
     )
     violation = Violation(
         "older-term-committed-by-counting",
