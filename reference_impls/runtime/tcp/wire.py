@@ -107,7 +107,7 @@ class _Reader(pickle.Unpickler):
 
 
 def _is_pure(kind: Any) -> bool:
-    return str(kind.__module__).startswith(f"{PACKAGE}.protocols.")
+    return str(kind.__module__).startswith((f"{PACKAGE}.protocols.", f"{PACKAGE}.workloads.kv_store"))
 
 
 def _is_data(kind: Any) -> bool:
