@@ -1,0 +1,18 @@
+"""A specification of clients' operations."""
+
+from tracekit.monitors import Specification, action, require
+
+
+class Register(Specification):
+    """A read returns the latest value written, or 0."""
+
+    value: int = 0
+
+    @action("write")
+    def write(self, event):
+        return self.but(value=event.argument)
+
+    @action("read")
+    def read(self, event):
+        require(event.answer == self.value)
+        return self
