@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks import recordings
-from benchmarks.__main__ import ONE, Line, compared
+from benchmarks.__main__ import ONE, Line, compare
 from tracekit.analysis import analyze
 from tracekit.execution import Options
 from tracekit.results import Verdict
@@ -56,5 +56,5 @@ def test_logs_are_read(tmp_path: Path, name: str) -> None:
 def test_a_line_beside_a_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, peer: str, told: str) -> None:
     recordings.calls(tmp_path / "run", 100, 2, recordings.registers(3))
     monkeypatch.setenv("PORCUPINE", peer)
-    ours, theirs = compared(Line("registers", "run", ONE, "PORCUPINE"), tmp_path).split("PORCUPINE")
+    ours, theirs = compare(Line("registers", "run", ONE, "PORCUPINE"), tmp_path).split("PORCUPINE")
     assert "holds" in ours and told in theirs
