@@ -12,6 +12,7 @@ import tracekit
 from tests.examples import recording
 from tests.report.browser import Tab
 from tests.report.test_data import SCHEMA
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.report.html import render_report
 from tracekit.report.html.data import Report
@@ -27,6 +28,16 @@ def test_both_leaders_are_named_and_marked() -> None:
     text = " ".join(str(two_leaders(1)).split())
     assert "Processes 4 and 5 both led term 1." in text
     assert "4:0 leads term 1 <- conflicts with 2 2 5:0 leads term 1 <- rule broken here" in text
+
+
+def test_a_doubt_does_not_repeat_the_suspected_violation() -> None:
+    result = two_leaders(1)
+    (check,) = result.checks
+    why = Statement(Why.EVENTS_MISSING, "But a log is cut.").after_finding(check.violations[0].summary)
+    assert why == f"{check.violations[0].summary} But a log is cut."
+    unknown = replace(check, violations=(), violations_total=0, suspected=check.violations, reasons=(why,))
+    page = render_report(replace(result, checks=(unknown,)), result.require_execution())
+    assert "<li>But a log is cut.</li>" in page
 
 
 def test_only_numbers_that_name_a_process_get_a_noun() -> None:
