@@ -156,7 +156,7 @@ def read_with_progress(path: str, format_names: Sequence[str]) -> list[Trace]:
         return read_traces(path, format_names, advance)
 
 
-def read_one(sources: Sequence[str], format_names: Sequence[str] = ()) -> Trace:
+def read_one(sources: list[str] | tuple[str, ...], format_names: Sequence[str] = ()) -> Trace:
     """The one run in some files, with progress and notes on standard error. Raises as `read_run`."""
     from tracekit.inputs.reading import stored_history
     from tracekit.inputs.runs import read_run

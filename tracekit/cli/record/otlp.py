@@ -51,7 +51,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
             help="the program must export over HTTP, not gRPC, and flush its spans before it exits",
         )  # fmt: skip
     if received != Path(output):
-        write_parquet(read_one(str(received), ["otlp-protobuf"]), output)
+        write_parquet(read_one([str(received)], ["otlp-protobuf"]), output)
         received.unlink()
     click.echo(f"{output}   {_progress(receiver)}")
     if then:
