@@ -3,8 +3,8 @@
 from tracekit.monitors import Specification, action, require
 
 
-class Register(Specification):
-    """A read returns the latest value written, or 0."""
+class Register(Specification, per="key"):
+    """A read returns the latest value written to its key, or 0."""
 
     value: int = 0
 
