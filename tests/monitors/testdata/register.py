@@ -4,7 +4,7 @@ from tracekit.monitors import Specification, action, require
 
 
 class Register(Specification, per="key"):
-    """A read returns the latest value written to its key, or 0."""
+    """A read returns the latest value written to its key, or 0. A cas writes only over the value it expects."""
 
     value: int = 0
 
@@ -16,3 +16,8 @@ class Register(Specification, per="key"):
     def read(self, event):
         require(event.answer == self.value)
         return self
+
+    @action("cas")
+    def cas(self, event):
+        require(self.value == event.expected)
+        return self.but(value=event.argument)
