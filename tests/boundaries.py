@@ -14,7 +14,7 @@ Options:
 
     --complete          every process is declared recorded from start to end
     --cut               the file has no end marker
-    --skew 5ms, --settle 1s, --never EXPR, --inevitable EXPR, --monitor FILE.py      as on the command line
+    --skew 5ms, --settle 1s, --budget 1s, --never EXPR, --inevitable EXPR, --monitor FILE.py    as on the command line
 """
 
 from __future__ import annotations
