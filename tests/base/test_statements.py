@@ -1,0 +1,23 @@
+"""A statement is a string that keeps its code and facts."""
+
+import copy
+import json
+import pickle
+
+import pytest
+
+from tracekit import CheckResult
+from tracekit.base.statements import Statement, Why
+
+GAP = Statement(Why.EVENTS_MISSING, "n1 has a gap", process="n1")
+
+
+@pytest.mark.parametrize("same", [pickle.loads(pickle.dumps(GAP)), copy.deepcopy(GAP), GAP.reworded("n1 has a gap")])
+def test_copies_keep_code_and_facts(same):
+    assert (same, same.code, same.facts) == ("n1 has a gap", Why.EVENTS_MISSING, {"process": "n1"})
+
+
+def test_the_json_has_the_sentences_and_their_codes():
+    result = json.loads(json.dumps(CheckResult(reasons=(GAP, "a plugin's reason")).to_json()))
+    assert result["reasons"] == ["n1 has a gap", "a plugin's reason"]
+    assert result["reason_codes"] == ["events-missing", "other"]
