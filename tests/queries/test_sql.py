@@ -105,3 +105,9 @@ def test_formats() -> None:
 def test_mistakes(query: str, message: str) -> None:
     with pytest.raises(tracekit.TracekitError, match=message):
         rows("raft-two-leaders-in-term", query)
+
+
+def test_violations_are_found_with_the_options_of_an_execution() -> None:
+    trace = tracekit.read_trace("history-stale-read")
+    assert len(tracekit.sql(tracekit.Execution(trace), "from violations")) == 1
+    assert len(tracekit.sql(tracekit.Execution(trace, tracekit.Options(skew_ns=10**12)), "from violations")) == 0

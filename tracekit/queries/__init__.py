@@ -25,7 +25,7 @@ CATALOGUE = {"show", "information_schema", "duckdb_views", "duckdb_columns"}
 """Words that show that a query asks which views exist."""
 
 
-def sql(source: Result | Source, query: str, **settings: Unpack[Settings]) -> pd.DataFrame:
+def sql(source: Result | Source | Execution, query: str, **settings: Unpack[Settings]) -> pd.DataFrame:
     """The answer to a query over the views events, messages, operations, transactions and violations.
 
     Parameters
@@ -42,13 +42,12 @@ def sql(source: Result | Source, query: str, **settings: Unpack[Settings]) -> pd
 
 
 @contextmanager
-def run_query(source: Result | Source, query: str, settings: Settings) -> Iterator[duckdb.DuckDBPyRelation]:
+def run_query(source: Result | Source | Execution, query: str, settings: Settings) -> Iterator[duckdb.DuckDBPyRelation]:
     """The answer, to be fetched within the block. Only views that the query names are built. Raises as `sql`."""
     if isinstance(source, Result):
         execution = result_of(source, settings).require_execution()
     else:
-        execution = execution_of(source, settings)
-        source = execution.trace
+        source = execution = execution_of(source, settings)
     words = set(re.findall(r"\w+", query.lower()))
     words |= set(NAMES) if words & CATALOGUE else set()
     order = Order(execution)
