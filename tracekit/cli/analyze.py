@@ -85,7 +85,7 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     "from_",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="The format of the files, once for each kind of file. Default: recognised by content.",
+    help="The format of the files, once for each kind of file; infer drafts a mapping. Default: recognised by content.",
     shell_complete=offer(formats, files=True),
 )
 @click.option(

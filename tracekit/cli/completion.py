@@ -30,9 +30,9 @@ def checks() -> Iterable[str]:
 def formats() -> Iterable[str]:
     """The names of all formats that can be read."""
     from tracekit import registry
-    from tracekit.inputs.reading import NATIVE
+    from tracekit.inputs.reading import INFER, NATIVE
 
-    return [NATIVE, *registry.formats()]
+    return [NATIVE, INFER, *registry.formats()]
 
 
 def exports() -> Iterable[str]:

@@ -39,7 +39,7 @@ Examples:
     "format_names",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="The inputs' format, or a mapping file; else recognised by content. Once for each kind of input.",
+    help="The inputs' format, a mapping file, or infer; else recognised by content. Once for each kind of input.",
     shell_complete=offer(formats, files=True),
 )
 @click.option(

@@ -7,9 +7,11 @@ import shlex
 import shutil
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING, Self
 
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
@@ -21,7 +23,25 @@ from tracekit.trace.parquet import MAGIC, Progress, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.trace import SkipKind, Trace
 
+if TYPE_CHECKING:
+    from tracekit.mappings.drafts.infer import Draft
+
 NATIVE = "parquet"
+INFER = "infer"
+
+Reader = Callable[[str, Sequence[str]], list[Trace]]
+"""Reads the executions in a file, given the names of its possible formats."""
+
+
+class Drafted(str):
+    """The format `INFER`, with a mapping that has been drafted already from all the logs of a run."""
+
+    draft: Draft
+
+    def __new__(cls, draft: Draft) -> Self:
+        name = super().__new__(cls, INFER)
+        name.draft = draft
+        return name
 
 
 def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None = None) -> Trace:
@@ -52,8 +72,8 @@ def read_traces(
     ----------
     path: a file; ``-`` for standard input, or a pipe; or a folder in which Jepsen stored a test; or, where there is no
         such file, the name of a sample.
-    format: a name from ``tracekit list formats``, or a mapping file ``*.toml``; of several the one that leaves fewest
-        rows out; None: recognised by content.
+    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one; of several
+        the one that leaves fewest rows out; None: recognised by content.
 
     Raises
     ------
@@ -61,8 +81,9 @@ def read_traces(
         unknown format name; TK2xx from a format's reader.
     """
     path = Path(path)
-    if str(path) == "-" or path.is_fifo():
-        return _read_pipe(path, format)
+    if is_pipe(path):
+        with spooled(path) as copy:
+            return [replace(trace, path=copy.name) for trace in read_traces(copy, format)]
     if not path.exists():
         sample = find_sample(str(path))
         if sample is None:
@@ -80,12 +101,14 @@ def read_traces(
         head = head_of(path)
     except OSError as error:
         raise TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror)) from None
-    if (format is None and head.startswith(MAGIC)) or format == NATIVE:
+    if (format in (None, INFER) and head.startswith(MAGIC)) or format == NATIVE:
         return [read_parquet(path, progress=progress)]
     if format and format.endswith(".toml"):
         from tracekit.mappings.mapped import read_mapped
 
         found = read_mapped(path, Path(format))
+    elif format == INFER:
+        found = _read_as_drafted(path, head, format.draft if isinstance(format, Drafted) else None)
     else:
         found = _format_named(format).read(path) if format else _recognise(path, head).read(path)
     return [without_repetitions(trace) for trace in found]
@@ -108,7 +131,7 @@ def validate_format(name: str) -> None:
         from tracekit.mappings.mapping import load_mapping
 
         load_mapping(Path(name))
-    elif name != NATIVE:
+    elif name not in (NATIVE, INFER):
         _format_named(name)
 
 
@@ -135,18 +158,42 @@ def _read_with_best_format(path: Path, formats: Sequence[str], progress: Progres
     return min(readings)[-1]
 
 
-def _read_pipe(path: Path, format: str | Sequence[str] | None) -> list[Trace]:
-    """Copies a pipe into a temporary file, because readers go through their input twice."""
-    name = "stdin" if str(path) == "-" else path.name
+def _read_as_drafted(path: Path, head: bytes, drafted: Draft | None) -> list[Trace]:
+    """Reads a log with a drafted mapping. If no check could use it, a reader that knows the format takes over."""
+    from tracekit.mappings.drafts.infer import draft
+    from tracekit.mappings.mapped import read_with
+
+    is_known = any(known.can_read(path, head[:HEAD]) and not known.fallback for known in formats().values())
+    try:
+        drafted = drafted or draft([path])
+    except TracekitError:
+        if head and not is_known:
+            raise
+    if drafted is None or (is_known and not drafted.checkable):
+        return _recognise(path, head).read(path)
+    return [read_with(path, drafted.mapping)]
+
+
+def is_pipe(path: Path) -> bool:
+    """Whether a path is standard input or a pipe, which can be read only once."""
+    return str(path) == "-" or path.is_fifo()
+
+
+@contextmanager
+def spooled(path: Path) -> Iterator[Path]:
+    """Copies a pipe into a temporary file, because readers go through their input twice. Other files stay in place."""
+    if not is_pipe(path):
+        yield path
+        return
     with tempfile.TemporaryDirectory(prefix="tracekit-") as folder:
-        copy = Path(folder, name)
+        copy = Path(folder, "stdin" if str(path) == "-" else path.name)
         with copy.open("wb") as file:
             if str(path) == "-":
                 shutil.copyfileobj(sys.stdin.buffer, file)
             else:
                 with path.open("rb") as stream:
                     shutil.copyfileobj(stream, file)
-        return [replace(trace, path=name) for trace in read_traces(copy, format)]
+        yield copy
 
 
 STORED = ("history.edn", "history.txt", "jepsen.log")
@@ -171,7 +218,7 @@ def _history_in(folder: Path) -> Path:
 def _format_named(name: str) -> Format:
     known = formats()
     if name not in known:
-        near = nearest(name, [*known, NATIVE])
+        near = nearest(name, [*known, NATIVE, INFER])
         raise TracekitError(
             "TK202",
             f"no format is named {name}",

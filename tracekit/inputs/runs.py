@@ -7,22 +7,21 @@ declares about the run is applied.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.paths import Files, find_files
-from tracekit.inputs.reading import read_span_files, read_traces, suggest_mapping
+from tracekit.inputs.reading import INFER, Reader, read_span_files, read_traces, suggest_mapping
 from tracekit.inputs.settings import Settings
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
 """Such a file is never skipped: if it cannot be read, a test may have crashed while recording it."""
 
-Reader = Callable[[str, Sequence[str]], list[Trace]]
-"""Reads the executions in a file, given the names of its possible formats."""
 Origins = dict[Trace, tuple[str, ...]]
 """Traces, each with the files that it was read from."""
 
@@ -146,15 +145,26 @@ def _read_logs(
         if join is not False and (spans := read_span_files(alike, formats)):
             logs |= dict.fromkeys(spans, tuple(alike))
             continue
-        for path in alike:
+        for path, read_file in _readers(alike, formats, read, join):
             try:
-                logs |= dict.fromkeys(read(path, formats), (path,))
+                logs |= dict.fromkeys(read_file(), (path,))
             except TracekitError as error:
                 if error.code.startswith("TK3"):
                     raise
                 failed[path] = error
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*files).complete, None): files for log, files in logs.items()}, failed
+
+
+def _readers(
+    paths: list[str], formats: Sequence[str], read: Reader, join: bool | None
+) -> Iterable[tuple[str, Callable[[], list[Trace]]]]:
+    """Each path, with a function that reads it."""
+    if INFER not in formats:
+        return [(path, partial(read, path, formats)) for path in paths]
+    from tracekit.inputs.drafting import drafted_readers
+
+    return drafted_readers(paths, formats, read, separate=join is False)
 
 
 def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool) -> bool:
@@ -182,7 +192,7 @@ def _group(logs: Origins, config: Config, join: bool | None, merge_spans: bool) 
     groups = []
     for part in split_by_folder({log: files[0] for log, files in logs.items()}):
         formats = [name for log in part for name in config.settings(*logs[log]).from_]
-        groups += group_into_runs(part, mapped=any(name.endswith(".toml") for name in formats))
+        groups += group_into_runs(part, mapped=any(name.endswith(".toml") or name == INFER for name in formats))
     return [{log: logs[log] for log in group} for group in groups]
 
 
@@ -211,7 +221,7 @@ def _share_help(errors: Mapping[str, TracekitError]) -> None:
     unknown = {
         Path(path): error
         for path, error in errors.items()
-        if error.kind is ErrorKind.UNKNOWN_FORMAT and Path(path).is_file()
+        if error.kind is ErrorKind.UNKNOWN_FORMAT and error.code == "TK201" and Path(path).is_file()
     }
     if len(unknown) > 1:
         from tracekit.mappings.drafts.infer import by_kind

@@ -23,8 +23,10 @@ from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
 from tracekit.trace.schema import REQUIRED
 
-TOP = ("absent", "csv", "encoding", "event", "ignore", "one_recorder", "only", "operation", "run", "spans",
-       "templates", "text")  # fmt: skip
+TOP = ("absent", "csv", "drafted", "encoding", "event", "ignore", "one_recorder", "only", "operation", "run",
+       "spans", "templates", "text")  # fmt: skip
+UNSAVED = Path("the draft")
+"""What messages call a mapping that ``--from infer`` drafted."""
 SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
                   "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
@@ -143,6 +145,7 @@ class MappingFile:
     events: the sources of each [event] table. If a target has several, the first with a value in a row is used.
     operation: the sources of [operation], or none if there is no such table.
     one_recorder: whether line order is event order, even if the lines have times.
+    drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
     """
 
     path: Path
@@ -152,6 +155,7 @@ class MappingFile:
     run: Run
     processes: tuple[str, ...]
     one_recorder: bool = False
+    drafted: bool = False
 
     @property
     def sources(self) -> tuple[Source, ...]:
@@ -246,14 +250,18 @@ class _Parser:
             operation.setdefault("process", "@file")
         run = run | {sort: self.questions(sort, [*tables, operation or {}]) for sort in ("unsure", "unread")}
         processes = self.texts("processes", run.pop("processes", []))
-        one = raw.get("one_recorder", False)
-        if not isinstance(one, bool):
-            raise self.invalid("one_recorder", one, "true or false")
+        one, drafted = self.flag("one_recorder", raw), self.flag("drafted", raw)
         layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
-            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one,
+            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one, drafted,
         )  # fmt: skip
+
+    def flag(self, key: str, table: Mapping[str, Any]) -> bool:
+        value = table.get(key, False)
+        if not isinstance(value, bool):
+            raise self.invalid(key, value, "true or false")
+        return value
 
     def questions(self, sort: str, tables: list[dict[str, Any]]) -> list[str]:
         """Removes a draft's open questions from its tables, and returns them with their locations."""

@@ -34,7 +34,7 @@ from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
 from tracekit.mappings.drafts.meanings import tables_of
 from tracekit.mappings.drafts.shapes import JSON, columns_of, keys_of, patterns_of
 from tracekit.mappings.mapped import read_with
-from tracekit.mappings.mapping import Layout, parse_mapping
+from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
 from tracekit.mappings.rows import DELIMITERS, FILE, MAX_TITLE_LINES, PAIRS, PATH, Table, read_table, stem
 from tracekit.mappings.shipped import FORMATS
 from tracekit.mappings.templates import compile_template
@@ -51,6 +51,7 @@ RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """Matches the rule that psql draws below its header, and its closing row count."""
 NO_VALUE = word_list("no_value")
 """Strings that mean "no value"."""
+DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
 NO_CHECK = """\
 # No check can use this draft yet: tracekit did not recognise what the log is about.
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
@@ -66,6 +67,7 @@ class Draft:
     kind: what a line of the log represents, such as ``one line an operation``.
     understood, total: numbers of rows.
     apart: whether no process appears in two logs, as is so for the logs of one run.
+    checkable: whether the draft fills the fields that some check reads.
     """
 
     text: str
@@ -73,6 +75,12 @@ class Draft:
     understood: int
     total: int
     apart: bool
+    checkable: bool = True
+
+    @property
+    def mapping(self) -> MappingFile:
+        """The draft, parsed as if it had been saved."""
+        return parse_mapping(self.text, UNSAVED)
 
 
 def draft(paths: Sequence[Path]) -> Draft:
@@ -99,9 +107,10 @@ def draft(paths: Sequence[Path]) -> Draft:
                 continue
             if all(trace.set_aside.count * 100 < len(trace) for trace in traces):
                 return _annotate(paths, traces, known.example, f"a log for --from {known.name}")
-        body, kind = _draft_body(list(logs), list(logs.values()))
+        tables = _draft_tables(list(logs), list(logs.values()))
+        body = "\n".join([*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""])
         try:
-            return _annotate(paths, _read(logs, body), body, kind)
+            return replace(_annotate(paths, _read(logs, body), body, tables.kind), checkable=tables.checkable)
         except TracekitError as error:
             raise _no_draft(paths[0], error.summary) from None
 
@@ -121,7 +130,7 @@ def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
 
 
 def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
-    parsed = parse_mapping(mapping, Path("draft.toml"))
+    parsed = parse_mapping(mapping, UNSAVED)
     traces = []
     for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
         try:
@@ -142,6 +151,7 @@ def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
         "TK210", "no mapping could be drafted for the log", at=str(path), found=found,
         want="rows that say who did what", help="tracekit explain mapping shows how to write one",
+        kind=ErrorKind.UNKNOWN_FORMAT,
     )  # fmt: skip
 
 
@@ -181,8 +191,8 @@ def _event(trace: Trace, row: int) -> str | None:
     return text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
 
 
-def _draft_body(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]:
-    """Returns the mapping's body and what a line represents, for the first layout that a check can use."""
+def _draft_tables(files: Sequence[Path], logs: Sequence[bytes]) -> Tables:
+    """Returns the mapping's tables for the first layout that a check can use, or else for the first layout."""
     beginnings = [strip_colours(log[: 1 << 22]).decode("utf-8", "replace").splitlines() for log in logs]
     some = [line for lines in beginnings for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]]
     lines = [line for line in some if line.strip()]
@@ -192,11 +202,11 @@ def _draft_body(files: Sequence[Path], logs: Sequence[bytes]) -> tuple[str, str]
     for written, paths in _layouts(files[0], lines):
         tables = _with_layout(files, logs, written, paths)
         if tables and tables.checkable:
-            return "\n".join([*tables.lines, ""]), tables.kind
+            return tables
         fallback = fallback or tables
     if fallback is None:
         raise _no_draft(files[0], shorten(lines[0]))
-    return "\n".join([*fallback.lines, "", NO_CHECK, ""]), fallback.kind
+    return fallback
 
 
 def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str]) -> Tables | None:
@@ -208,7 +218,7 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
     table = read_table(data, layout, files[0], paths, rejects)
     if not len(table):
         return None
-    top = _remove_absent(table)
+    top = [DRAFTED, *_remove_absent(table)]
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
     of = np.searchsorted(begins, table.lines - 1, side="right") - 1
     file = FILE if len(set(map(stem, files))) == len(files) else PATH
@@ -227,9 +237,9 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
         top.append("one_recorder = true    # the lines are in the order of their events")
     if only := {name: "*" if words == ["*"] else words for name, words in log.only.items()}:
         top.append(f"only = {inline(only)}    # other lines are ignored")
-    lines = [*top, *([""] if top else []), *written, *tables.lines, *_list_unused(log, tables)]
+    lines = [*top, "", *written, *tables.lines, *_list_unused(log, tables)]
     with suppress(TracekitError):  # reading the log with the draft will report it
-        lines = with_doubts(lines, parse_mapping("\n".join(lines), Path("draft.toml")), log)
+        lines = with_doubts(lines, parse_mapping("\n".join(lines), UNSAVED), log)
     return replace(tables, lines=lines)
 
 
@@ -317,7 +327,7 @@ def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
 
 def _parse_layout(written: Sequence[str]) -> Layout:
     events = ["[event]", 'process = "x"', 'kind = "x"']
-    return parse_mapping("\n".join([*written, *events]), Path("draft.toml")).layout
+    return parse_mapping("\n".join([*written, *events]), UNSAVED).layout
 
 
 def _header(lines: Sequence[str]) -> list[str]:
