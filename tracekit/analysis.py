@@ -1,12 +1,11 @@
-"""Decides which checks apply and which are required, runs them, and collects their results."""
+"""Runs the checks that a request calls for, weighs their verdicts, and collects the result."""
 
 from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from fnmatch import fnmatchcase
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why
@@ -14,15 +13,17 @@ from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.reading import read_trace
-from tracekit.isolation.checks import on_request
-from tracekit.registry import check_names, checks_about, monitor_checks, select_checks
+from tracekit.registry import check_names
+from tracekit.request import Request, is_undecidable, require_examined
 from tracekit.results import CheckResult, Result, TraceSummary, Verdict
 from tracekit.rules.check import Check
 from tracekit.rules.gaps import Gaps
+from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
+from tracekit.weighing import weigh
 
 Progress = Callable[[str, int, int], None]
 
@@ -57,38 +58,16 @@ def analyze(
     if isinstance(trace, str | os.PathLike):
         trace = read_trace(trace)
     execution = trace if isinstance(trace, Execution) else Execution(trace, options)
-    monitors = monitor_checks(execution.options)
-    globs = [set(select_checks(glob, monitors)) for glob in ([check] if isinstance(check, str) else check)]
-    named = set[str]().union(*globs)
-    promised = expect
-    if execution.workload and not (named or expect):
-        expect = execution.workload.promises
-    wanted = ladder.expected(expect) if expect else None
-    known = checks_about(execution.topics)
-    candidates = {name: c for name, c in known.items() if c.asked is None or c.asked(execution.options)}
-    applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | monitors
-    for asked in (*globs, wanted or set()):
-        if asked.isdisjoint(applicable):
-            applicable |= on_request(asked, execution)
-    required = {name for name, c in applicable.items() if _is_required(c, execution, named, wanted)}
-    chosen = {n: c for n, c in applicable.items() if everything or n in required or not (named or wanted)}
-    spare_s = float("inf") if everything else effort.allowance(required, execution)
-    results_by_name, skipped = _run_checks(chosen, execution, required, named | (wanted or set()), spare_s, progress)
-    unknown = {name for name in required - named if results_by_name[name].verdict is Verdict.UNKNOWN}
-    required -= {name for name in unknown for glob in execution.trace.run.undecidable if fnmatchcase(name, glob)}
-    results = [
-        replace(results_by_name[name], check=name, required=name in required) for name in sorted(results_by_name)
-    ]
-    results = [_apply_open_questions(result, execution.trace.run) for result in results]
-    if promised:
-        results = _require_expected(results, promised)
-    if not named:
-        results += _unknown_claims(execution.trace.run.claims or ())
+    request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
+    results, not_checked = _judge(request, execution, progress)
+    results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
+    results = sorted(results, key=lambda result: result.check)
+    results = require_examined(request, results, execution)
     return Result(
         trace=_summarize(execution.trace),
-        checks=tuple(results),
-        rests_on=_rests_on(execution, results),
-        not_checked=_not_checked(applicable, execution, skipped, len(applicable) - len(chosen)),
+        checks=tuple(replace(result, rests_on=_frozen(result.rests_on)) for result in results),
+        rests_on=_frozen(_rests_on(execution, results)),
+        not_checked=not_checked,
         ladder=ladder.summary(results),
         broken_assumptions=_broken_assumptions(execution.trace.run, results),
         seconds=time.perf_counter() - started,
@@ -98,11 +77,31 @@ def analyze(
     )
 
 
+def _judge(
+    request: Request, execution: Execution, progress: Progress | None, only: Collection[str] | None = None
+) -> tuple[list[CheckResult], tuple[str, ...]]:
+    """Runs the checks on one reading of the run. Returns their results, and phrases for what was not checked.
+
+    only: leave out all other checks.
+    """
+    applicable = request.applicable(execution)
+    required = {name for name, candidate in applicable.items() if request.requires(candidate, execution)}
+    chosen = {n: c for n, c in applicable.items() if request.everything or n in required or not request.asked}
+    if only is not None:
+        chosen = {name: candidate for name, candidate in chosen.items() if name in only}
+    spare_s = float("inf") if request.everything else effort.allowance(required, execution)
+    by_name, skipped = _run_checks(chosen, execution, required, request.asked, spare_s, progress)
+    unknown = {name for name, result in by_name.items() if result.verdict is Verdict.UNKNOWN} - request.named
+    required -= {name for name in unknown if is_undecidable(name, execution.trace.run)}
+    results = [replace(result, check=name, required=name in required) for name, result in by_name.items()]
+    return results, _not_checked(applicable, execution, skipped, len(applicable) - len(chosen))
+
+
 def _run_checks(
     applicable: Mapping[str, Check],
     execution: Execution,
     required: set[str],
-    asked: set[str],
+    asked: Collection[str],
     spare_s: float,
     progress: Progress | None,
 ) -> tuple[dict[str, CheckResult], list[str]]:
@@ -145,63 +144,6 @@ def _run_checks(
     return results_by_name, [name for name in skipped if name not in results_by_name]
 
 
-def _apply_open_questions(result: CheckResult, run: Run) -> CheckResult:
-    """Makes a verdict unknown if it rests on an open question of the mapping. Its violations become suspects."""
-    questions = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread}.get(result.verdict)
-    if not questions:
-        return result
-    suspects = [f"suspected: {violation.summary}" for violation in result.violations[:1]]
-    sentences = (*questions, *suspects) if result.required else ("the mapping has an open question",)
-    reasons = tuple(Statement(Why.OPEN_QUESTION, sentence) for sentence in sentences)
-    return replace(
-        result, violations=(), violations_total=0, suspected=result.violations, certificate=None, implied_by=None,
-        remark="", reasons=reasons, tried=("answer the question in the mapping, and delete any line that asks it",),
-    )  # fmt: skip
-
-
-def _is_required(candidate: Check, execution: Execution, named: set[str], expected: frozenset[str] | None) -> bool:
-    """The caller's choice comes first, then the run's claims, then the check's own default."""
-    if candidate.asked is not None or candidate.name in named:
-        return True
-    if expected is not None and candidate.family in ladder.FAMILIES:
-        return candidate.name in expected
-    if named:
-        return False
-    claims = execution.trace.run.claims
-    if claims is not None:
-        return any(_is_claimed(candidate.name, claim) for claim in claims)
-    return not candidate.measured or candidate.declared(execution)
-
-
-def _require_expected(results: list[CheckResult], model: str) -> list[CheckResult]:
-    """Makes an expected model unknown if nothing examined it. Otherwise correct clocks alone would pass the run."""
-    wanted = ladder.expected(model)
-    if any(result.check in wanted and result.verdict is not Verdict.NOT_APPLICABLE for result in results):
-        return results
-    name = min(name for name in wanted if model in (name, name.partition(".")[2]))
-    unknown = CheckResult(
-        check=name,
-        required=True,
-        reasons=(Statement(Why.NOTHING_EXAMINED, "it is expected, but the run has no operations that it examines"),),
-        tried=("add the clients' logs, with --join", f"tracekit explain {name}"),
-    )
-    return [*(result for result in results if result.check != name), unknown]
-
-
-def _unknown_claims(claims: Sequence[str]) -> list[CheckResult]:
-    """An unknown result for each claim that names no check, because it is mistyped or from another version."""
-    why = Statement(Why.UNKNOWN_CLAIM, "the run claims it, and no check of this tracekit has that name")
-    return [
-        CheckResult(check=claim, required=True, reasons=(why,))
-        for claim in claims
-        if not any(_is_claimed(known, claim) for known in check_names())
-    ]
-
-
-def _is_claimed(name: str, claim: str) -> bool:
-    return fnmatchcase(name, claim) or name.partition(".")[0] == claim
-
-
 def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
     started = time.perf_counter()
     missing = _unusable_columns(candidate, execution)
@@ -234,6 +176,7 @@ def _summarize(trace: Trace) -> TraceSummary:
         set_aside_counts=trace.set_aside.counts,
         set_aside_first=first,
         title=title(trace),
+        accounts=trace.accounts,
     )
 
 
@@ -261,6 +204,11 @@ def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str
     return tuple(dict.fromkeys(assumptions))
 
 
+def _frozen(assumptions: Sequence[str]) -> tuple[str, ...]:
+    """A result must not keep the input alive through the alternatives of its guesses."""
+    return tuple(one.frozen() if isinstance(one, Guess) else one for one in assumptions)
+
+
 def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     trace = execution.trace
     if "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()):
@@ -269,7 +217,8 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     if jumps := len(gaps.rows_after_gap):
         yield Statement(Assumed.COVERAGE, f"gaps in seq, where events were not recorded: {jumps:,}")
     if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
-        yield Statement(Assumed.COVERAGE, f"coverage: the recording is whole{' otherwise' if jumps else ''} (assumed)")
+        whole = f"coverage: the recording is whole{' otherwise' if jumps else ''}"
+        yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
     if not gaps.marked_complete:
         yield Statement(Assumed.COVERAGE, "the file is not marked complete: its end may be missing")
     if repeated := len(execution.program_order.repeated(trace)):

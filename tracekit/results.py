@@ -15,6 +15,8 @@ from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Link, code_of
 from tracekit.errors import CheckFailed, TracekitError, nearest
+from tracekit.trace.accounts import Account
+from tracekit.trace.guesses import guesses_among
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -23,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Verdict(StrEnum):
-    """HOLDS means that this recorded run contains no violation. UNKNOWN is never a pass."""
+    """HOLDS means that a check made comparisons that could have failed, and none did. UNKNOWN is never a pass."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -104,6 +106,7 @@ class Violation:
         ``tracekit/report/html/static/families``.
     check: the check that found it. `Result.violations` fills this in.
     rivals: events that conflict with the last one and are equally suspect, such as the other of two leaders.
+    unless: a sentence that names the single missing line or clock difference that would explain it, if one would.
     """
 
     anomaly: str
@@ -115,6 +118,7 @@ class Violation:
     moment: Mapping[str, Any] | None = field(default=None, repr=False)
     check: str = ""
     rivals: tuple[str, ...] = ()
+    unless: str = field(default="", kw_only=True)
 
     @property
     def steps(self) -> tuple[Step, ...]:
@@ -236,6 +240,7 @@ def _violation_json(violation: Violation) -> dict[str, Any]:
         "anomaly": violation.anomaly,
         "summary": violation.summary,
         "damage": violation.damage,
+        "unless": violation.unless,
         "facts": dict(violation.facts),
         "events": [{"event": e.event, "source": e.source, "text": e.text} for e in violation.events],
         "rivals": list(violation.rivals),
@@ -262,6 +267,7 @@ class TraceSummary:
     set_aside_counts: Mapping[str, int]
     set_aside_first: tuple[Mapping[str, Any], ...]
     title: str
+    accounts: tuple[Account, ...] = ()
 
     def to_json(self) -> dict[str, Any]:
         """The trace's part of the JSON contract."""
@@ -271,6 +277,7 @@ class TraceSummary:
             "events": self.events,
             "processes": list(self.processes),
             "title": self.title,
+            "inputs": [account.to_json() for account in self.accounts],
             "set_aside": {
                 "count": self.set_aside,
                 "reasons": dict(self.set_aside_counts),
@@ -391,6 +398,7 @@ class Result:
             "trace": self.trace.to_json(),
             "rests_on": list(self.rests_on),
             "rests_on_codes": _codes(self.rests_on),
+            "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],
             "not_checked": list(self.not_checked),
             "broken_assumptions": list(self.broken_assumptions),
             "broken_assumption_codes": _codes(self.broken_assumptions),

@@ -13,6 +13,7 @@ from tracekit.consistency.ladder import expected
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
 from tracekit.registry import monitor_checks, select_checks
+from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -82,8 +83,9 @@ class Settings:
     def declare(self, trace: Trace, complete: bool) -> Trace:
         """The trace of a run, with what the user declares about it. complete: all its logs are declared complete."""
         trace = trace.declaring(complete, self.settle)
-        if not self.assume:
-            return trace
+        return in_every_reading(self._assume, trace) if self.assume else trace
+
+    def _assume(self, trace: Trace) -> Trace:
         declared = overlay(json.loads(trace.run.to_json()), self.assume)
         return replace(trace, run=Run.from_json(json.dumps(declared), "assume"))
 

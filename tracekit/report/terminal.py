@@ -8,6 +8,7 @@ from itertools import groupby
 
 from tracekit.base.words import clean, count, singular, wrapped
 from tracekit.consistency.ladder import RELATED, any_violated, implied
+from tracekit.report.accounts import describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
@@ -242,6 +243,8 @@ def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool, width: int)
 def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
     blocks = []
+    if result.trace.accounts:
+        blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width))
     if result.broken_assumptions:
         blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
     blocks.append(

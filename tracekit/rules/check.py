@@ -29,6 +29,8 @@ class Check:
     search: the check is NP-hard, so it runs only if it is required, and within the budget.
     asked: for a check of something that the user supplies (``--never EXPR``), whether it was supplied. The check is
         required if so, and does not run otherwise.
+    why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
+        string, which leaves the usual sentence.
     """
 
     name: str
@@ -39,6 +41,7 @@ class Check:
     declared: Callable[[Execution], bool] = field(default=lambda execution: False)
     search: bool = False
     asked: Callable[[Options], bool] | None = None
+    why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
 
     @property
     def family(self) -> str:
@@ -78,11 +81,12 @@ def check(
     declared: Callable[[Execution], bool] = lambda execution: False,
     search: bool = False,
     asked: Callable[[Options], bool] | None = None,
+    why_not: Callable[[Execution], str] | None = None,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
 
     def register(function: CheckFunction) -> CheckFunction:
-        REGISTERED[name] = Check(name, function, applies, columns, measured, declared, search, asked)
+        REGISTERED[name] = Check(name, function, applies, columns, measured, declared, search, asked, why_not=why_not)
         return function
 
     return register

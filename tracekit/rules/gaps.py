@@ -32,6 +32,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.order.recovered import own_components
+from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
@@ -79,7 +80,16 @@ class Gaps:
     def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
         """Describes the skipped rows, and the skipped values of the fields for which `matters` is true."""
         sentence = self.trace.set_aside.describe_relevant(matters)
-        return Statement(Why.INPUT_SKIPPED, sentence) if sentence else None
+        return Statement(Why.INPUT_SKIPPED, sentence) if sentence else self._not_understood(matters)
+
+    def _not_understood(self, matters: Callable[[str], bool]) -> Statement | None:
+        every = (shape for account in self.trace.accounts for shape in account.shapes)
+        shapes = [shape for shape in every if any(field == ANY_FIELD or matters(field) for field in shape.fields)]
+        if not shapes:
+            return None
+        total = sum(shape.count for shape in shapes)
+        lines = f"{count(total, 'line')} {'was' if total == 1 else 'were'}"
+        return Statement(Why.INPUT_SKIPPED, f"{lines} not understood (first: {shapes[0].place})")
 
     def field_skipped(self, name: str) -> bool:
         """Whether a value of this field is known to have been skipped."""
@@ -123,16 +133,29 @@ class Gaps:
         """Why a process's last events may be missing although later events of other processes are there.
 
         Any file without an end marker may be truncated. That is harmless if it was written as things happened, because
-        no recorded event depends on a lost one. It is not harmless for concatenated logs, which show in two ways: the
-        rows of each process are contiguous, or a receive comes before its send.
+        no recorded event depends on a lost one. It is not harmless for concatenated logs, which show in two ways: a
+        receive comes before its send, or the rows of each process are contiguous although they did not take turns.
         """
         if self.marked_complete:
             return None
         process, messages = self.trace.process, self.execution.messages
         contiguous = np.count_nonzero(np.diff(process)) + 1 == len(unique(process)) > 1
-        if contiguous or bool((messages.send_of[messages.receives] > messages.receives).any()):
-            return _missing("the file is not marked complete, and does not stand in the order in which things happened")
+        received_early = bool((messages.send_of[messages.receives] > messages.receives).any())
+        if received_early or (contiguous and not self._in_order_of_events):
+            return _missing("the file is not marked complete, and its lines are not in the order of their events")
         return None
+
+    @property
+    def _in_order_of_events(self) -> bool:
+        """Whether one file's `index` has no gap, or else its times never go back. A lost end then comes last of all."""
+        if len(self.trace.accounts) > 1:
+            return False
+        for name in ("index", "true_time_ns", "time_ns"):
+            column = self.trace.get(name)
+            if column is not None and column.texts is None and column.present.all():
+                steps = np.diff(column.values)
+                return bool((steps == 1).all() if name == "index" else (steps >= 0).all())
+        return False
 
     # Absent processes
 

@@ -19,6 +19,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.trace.guesses import joint_guesses
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
@@ -69,6 +70,7 @@ def join(traces: Sequence[Trace]) -> Trace:
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
         fragments = [trace for trace in traces if trace.fragment and trace.fragment.combine is combine]
         return join(combine(fragments, [trace for trace in traces if trace not in fragments]))
+    guesses = joint_guesses(traces, join)
     _refuse_spans(traces)
     _require_continuation(traces)
     traces = _disambiguate_sources(_without_own_index(traces))
@@ -82,6 +84,7 @@ def join(traces: Sequence[Trace]) -> Trace:
     place = {name: code for code, name in enumerate(processes)}
     codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
     names = dict.fromkeys(name for trace in traces for name in trace.columns)
+    inferred = dict.fromkeys(p for trace in traces for p in trace.inferred if not _is_about(p, "coverage"))
     return as_log(
         Trace(
             processes=processes,
@@ -94,9 +97,8 @@ def join(traces: Sequence[Trace]) -> Trace:
             set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
             complete=all(trace.complete for trace in traces),
             path=", ".join(Path(trace.path or "a trace").name for trace in traces),
-            inferred=tuple(
-                dict.fromkeys(p for trace in traces for p in trace.inferred if not _is_about(p, "coverage"))
-            ),
+            inferred=tuple(guesses.get(phrase, phrase) for phrase in inferred),
+            accounts=tuple(account for trace in traces for account in trace.accounts),
         )
     )
 

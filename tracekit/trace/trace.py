@@ -18,7 +18,9 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
+from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
+from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
@@ -172,6 +174,7 @@ class Trace:
     inferred: a phrase for each thing that the reader concluded and the file did not state.
     kept: int64, shape (n,): each event's row in the file, or None if all rows were kept.
     fragment: set if other files may record the same processes during the same period.
+    accounts: for each input, what became of its lines.
     """
 
     processes: tuple[str, ...]
@@ -187,6 +190,7 @@ class Trace:
     inferred: tuple[str, ...] = ()
     kept: NDArray[np.int64] | None = None
     fragment: Fragment | None = None
+    accounts: tuple[Account, ...] = field(default=(), kw_only=True)
 
     def __post_init__(self) -> None:
         for array in (self.process, self.seq, self.kind):
@@ -316,21 +320,30 @@ class Trace:
 
     def window(self, start: int, end: int, column: str = "time_ns") -> Trace:
         """Returns the events whose `column` is in [start, end). No process's start or end counts as covered."""
-        values = self.get(column)
-        if values is None:
+        if self.get(column) is None:
             raise KeyError(column)
-        part = self.select(values.present & (values.values >= start) & (values.values < end))
-        left_out = {name: {"start": False, "end": False} for name in self.processes}
-        return replace(part, run=replace(self.run, coverage=left_out))
+
+        def cut(trace: Trace) -> Trace:
+            values = trace.get(column)
+            assert values is not None, "every reading has the same columns of times"
+            part = trace.select(values.present & (values.values >= start) & (values.values < end))
+            left_out = {name: {"start": False, "end": False} for name in trace.processes}
+            return replace(part, run=replace(trace.run, coverage=left_out))
+
+        return in_every_reading(cut, self)
 
     def declaring(self, complete: bool, settle_s: float | None) -> Trace:
         """Adds what the user knows: that no event is missing, and how long the run was idle at its end."""
-        run = self.run
-        if complete:
-            run = replace(run, coverage={name: {"start": True, "end": True} for name in self.processes})
-        if settle_s is not None:
-            run = replace(run, quiescent=True, bounds={**run.bounds, "settle_ns": round(settle_s * 1e9)})
-        return replace(self, run=run, complete=self.complete or complete)
+
+        def declare(trace: Trace) -> Trace:
+            run = trace.run
+            if complete:
+                run = replace(run, coverage={name: {"start": True, "end": True} for name in trace.processes})
+            if settle_s is not None:
+                run = replace(run, quiescent=True, bounds={**run.bounds, "settle_ns": round(settle_s * 1e9)})
+            return replace(trace, run=run, complete=trace.complete or complete)
+
+        return in_every_reading(declare, self)
 
     def to_pandas(self) -> pd.DataFrame:
         """Returns all columns as a data frame. Strings become categories, and optional integers ``Int64``.

@@ -1,0 +1,147 @@
+"""What the user and the run ask for: which checks apply, which of them decide, and which must examine something."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence, Set
+from fnmatch import fnmatchcase
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import listed
+from tracekit.consistency import ladder
+from tracekit.execution import Execution
+from tracekit.isolation.checks import on_request
+from tracekit.registry import check_names, checks_about, find_check, monitor_checks, select_checks
+from tracekit.results import CheckResult, Verdict
+from tracekit.rules.check import Check
+from tracekit.trace.run import Run
+
+
+@immutable
+class Request:
+    """The checks that the user asked for.
+
+    Attributes
+    ----------
+    patterns: the checks that each name or glob of ``--check`` selects.
+    expect: the model that ``--expect`` names, if it is given.
+    expected: the checks of that model, or of the one that the run's workload promises. None if there is neither.
+    everything: also run the other checks.
+    monitors: the user's own checks.
+    """
+
+    patterns: Mapping[str, frozenset[str]]
+    expect: str | None
+    expected: frozenset[str] | None
+    everything: bool
+    monitors: Mapping[str, Check]
+
+    @classmethod
+    def of(cls, patterns: Sequence[str], expect: str | None, everything: bool, execution: Execution) -> Request:
+        """Resolves the names. Raises TracekitError TK301 for an unknown check or consistency model."""
+        monitors = monitor_checks(execution.options)
+        selected = {pattern: frozenset(select_checks(pattern, monitors)) for pattern in patterns}
+        model = execution.workload.promises if execution.workload and not (patterns or expect) else expect
+        return cls(selected, expect, ladder.expected(model) if model else None, everything, monitors)
+
+    @property
+    def named(self) -> frozenset[str]:
+        """The checks that ``--check`` selects."""
+        return frozenset[str]().union(*self.patterns.values())
+
+    @property
+    def asked(self) -> frozenset[str]:
+        """The checks that are named or expected."""
+        return self.named | (self.expected or frozenset())
+
+    def applicable(self, execution: Execution) -> dict[str, Check]:
+        """The checks whose events occur in the run, by name."""
+        known = checks_about(execution.topics)
+        candidates = {name: c for name, c in known.items() if c.asked is None or c.asked(execution.options)}
+        applicable = {name: c for name, c in candidates.items() if c.applies(execution)} | dict(self.monitors)
+        for asked in (*self.patterns.values(), self.expected or frozenset()):
+            if asked.isdisjoint(applicable):
+                applicable |= on_request(asked, execution)
+        return applicable
+
+    def requires(self, candidate: Check, execution: Execution) -> bool:
+        """Whether a check decides. The user's choice comes first, then the run's claims, then the check's default."""
+        if candidate.asked is not None or candidate.name in self.named:
+            return True
+        if self.expected is not None and candidate.family in ladder.FAMILIES:
+            return candidate.name in self.expected
+        if self.patterns:
+            return False
+        claims = execution.trace.run.claims
+        if claims is not None:
+            return any(_is_claimed(candidate.name, claim) for claim in claims)
+        return not candidate.measured or candidate.declared(execution)
+
+
+def is_undecidable(name: str, run: Run) -> bool:
+    """Whether the run says that this kind of recording may lack the evidence for a check."""
+    return any(fnmatchcase(name, glob) for glob in run.undecidable)
+
+
+def require_examined(request: Request, results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
+    """Adds an UNKNOWN for whatever is asked for by name and examined nothing. Other checks must not pass for it."""
+    ran = {result.check for result in results}
+    examined = {result.check for result in results if result.verdict is not Verdict.NOT_APPLICABLE}
+    # A rule may find no case of its own, such as a change of members, in a run whose family was examined.
+    families = {_family(name) for name in examined}
+    answered = examined | {name for name in ran if _family(name) in families - set(ladder.FAMILIES)}
+    wishes = dict(request.patterns)
+    if request.expect and request.expected:
+        own = {name for name in request.expected if request.expect in (name, name.partition(".")[2])}
+        wishes[min(own & ran or own)] = frozenset(own)
+    missed = [
+        _nothing_examined(name, checks, ran, execution)
+        for name, checks in wishes.items()
+        if checks.isdisjoint(answered)
+    ]
+    if not request.patterns:
+        missed += _unmet_claims(request, ran, execution)
+    return list(({result.check: result for result in (*results, *missed)}).values())
+
+
+def _unmet_claims(request: Request, ran: Set[str], execution: Execution) -> Iterator[CheckResult]:
+    """The claims that name no check, and those whose family has no events. A short run need not test every rule."""
+    run = execution.trace.run
+    if not run.claims:
+        return
+    families = {_family(name) for name in request.applicable(execution)}
+    for claim in run.claims:
+        checks = {name for name in check_names() if _is_claimed(name, claim)}
+        if not checks:
+            why = Statement(Why.UNKNOWN_CLAIM, "the run claims it, and no check of this tracekit has that name")
+            yield CheckResult(check=claim, required=True, reasons=(why,))
+        elif families.isdisjoint(map(_family, checks)) and not all(is_undecidable(name, run) for name in checks):
+            yield _nothing_examined(claim, checks, ran, execution)
+
+
+def _nothing_examined(name: str, checks: Set[str], ran: Set[str], execution: Execution) -> CheckResult:
+    families = sorted({check.partition(".")[0] for check in checks})
+    known = find_check(name) if name in checks else None
+    steps: tuple[str, ...] = (f"tracekit explain {name if known else families[0]}",)
+    own = known.why_not(execution) if known and known.why_not else ""
+    if own:
+        sentence = own
+    elif not checks.isdisjoint(ran):
+        sentence = "the run has events of this kind, but nothing in them could have broken the rule"
+    elif set(families) <= set(ladder.FAMILIES) and len(execution.operations):
+        sentence = "the run's operations are not of a kind that it examines"
+    else:
+        what = "operations" if set(families) <= set(ladder.FAMILIES) else f"{listed(families, 'or')} events"
+        sentence = f"the run has no {what} that it examines"
+        steps = ("add the logs that have them, with --join", *steps)
+    return CheckResult(check=name, required=True, reasons=(Statement(Why.NOTHING_EXAMINED, sentence),), tried=steps)
+
+
+def _family(name: str) -> str:
+    """A check's family. The three that judge clients' operations count as one."""
+    family = name.partition(".")[0]
+    return ladder.FAMILIES[0] if family in ladder.FAMILIES else family
+
+
+def _is_claimed(name: str, claim: str) -> bool:
+    return fnmatchcase(name, claim) or name.partition(".")[0] == claim

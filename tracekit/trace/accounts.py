@@ -1,0 +1,69 @@
+"""What became of each line of an input: it was used, ignored because the user said so, or not understood."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tracekit.base.immutable import immutable_value
+
+
+@immutable_value
+class Shape:
+    """Lines that were not understood, and that differ only in their numbers and names.
+
+    Attributes
+    ----------
+    example, place: the first such line, and its ``file:line``.
+    fields: what such a line could have recorded, such as ``f`` or ``raft.role``, or `ANY_FIELD`. No check that reads
+        one of these fields can pass. A harmless shape has none.
+    dismiss: the mapping line that says to ignore these lines, if a mapping is in use.
+    """
+
+    example: str
+    place: str
+    count: int
+    fields: tuple[str, ...] = ()
+    dismiss: str = ""
+
+    def to_json(self) -> dict[str, Any]:
+        """The shape's part of the JSON contract."""
+        return {
+            "example": self.example, "place": self.place, "count": self.count, "fields": list(self.fields),
+            "dismiss": self.dismiss,
+        }  # fmt: skip
+
+
+@immutable_value
+class Account:
+    """The lines or records of one input. `total` is counted apart from the reader, which therefore cannot lose any.
+
+    Attributes
+    ----------
+    source: the input's name.
+    reader: how it was read: a format's name, a mapping's name, or ``drafted``.
+    unit: what is counted: ``line``, ``record`` or ``row``.
+    shapes: the lines that were not understood, rare ones first.
+    notes: other things to know about the input, each a sentence.
+    """
+
+    source: str
+    reader: str
+    unit: str
+    total: int
+    used: int
+    ignored: int = 0
+    shapes: tuple[Shape, ...] = ()
+    notes: tuple[str, ...] = ()
+
+    @property
+    def not_understood(self) -> int:
+        """How many were neither used nor ignored."""
+        return self.total - self.used - self.ignored
+
+    def to_json(self) -> dict[str, Any]:
+        """The account's part of the JSON contract."""
+        return {
+            "source": self.source, "reader": self.reader, "unit": self.unit, "total": self.total, "used": self.used,
+            "ignored": self.ignored, "not_understood": self.not_understood,
+            "shapes": [shape.to_json() for shape in self.shapes], "notes": list(self.notes),
+        }  # fmt: skip

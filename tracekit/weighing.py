@@ -1,0 +1,167 @@
+"""Weighs each verdict against what was guessed and what was not understood. No other code does that.
+
+A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping has an open
+question about it, or if it is a pass and a line that was not understood could be an event that the check reads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.words import count, shorten
+from tracekit.execution import Execution
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess, guesses_among
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.trace import Trace
+
+Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
+"""Runs the checks that the user asked for, or only those of them that are listed."""
+
+HISTORY_FAMILIES = ("consistency", "session", "isolation", "theory", "watch")
+MESSAGE_FAMILIES = ("clock", "channel", "timing", "broadcast", "snapshot")
+FAMILIES_READING = {
+    **dict.fromkeys(("f", "key", "value", "op", "txn", "history", "replica"), HISTORY_FAMILIES),
+    **dict.fromkeys(("message", "peer", "lamport", "vclock"), MESSAGE_FAMILIES),
+    **dict.fromkeys(("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")),
+    "commit": ("atomic-commit",),
+    "hlc": ("clock",),
+    "span": ("request",),
+}
+"""By field or domain, the families that read it, apart from the family that has the domain's name."""
+OPEN_FAMILIES = ("monitor", "predicate")
+"""Their checks are the user's own, and may read anything."""
+
+DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
+
+
+@immutable
+class Doubt:
+    """Why one check's verdict does not stand, and the steps that would settle it."""
+
+    result: CheckResult
+    reason: Statement
+    steps: tuple[str, ...]
+
+
+def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
+    """Returns the results, with UNKNOWN in place of each verdict that does not stand.
+
+    If another reading shows a violation of a check that has no result yet, that check is added as UNKNOWN.
+    """
+    trace = execution.trace
+    doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
+    for guess, scope in _guesses(results, trace):
+        affected = [result for result in results if scope is None or result.check in scope]
+        for other in guess.alternatives:
+            if other.can_be_tried:
+                doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
+            else:
+                doubts += _possible_reversals(affected, guess, other)
+    weighed = {result.check: result for result in results}
+    for doubt in doubts:
+        weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    return list(weighed.values())
+
+
+def reads(check: str, fields: Collection[str]) -> bool:
+    """Whether a check may read one of the fields."""
+    family = check.partition(".")[0]
+    domains = {field.partition(".")[0] for field in fields}
+    if ANY_FIELD in domains or family in domains or (domains and family in OPEN_FAMILIES):
+        return True
+    return any(family in FAMILIES_READING.get(domain, ()) for domain in domains)
+
+
+def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
+    """Makes a result UNKNOWN. Its violations become suspects."""
+    suspects = [doubt.reason.reworded(f"suspected: {violation.summary}") for violation in result.violations[:1]]
+    return replace(
+        result,
+        required=result.required or doubt.result.required,
+        reasons=tuple(dict.fromkeys([*result.reasons, doubt.reason, *suspects])),
+        tried=tuple(dict.fromkeys([*result.tried, *doubt.steps])),
+        suspected=result.violations or result.suspected,
+        violations=(), violations_total=0, certificate=None, implied_by=None, remark="",
+    )  # fmt: skip
+
+
+def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+    steps = ("answer the question in the mapping, and delete any line that asks it",)
+    for result in results:
+        questions = {Verdict.VIOLATED: trace.run.unsure, Verdict.HOLDS: trace.run.unread}.get(result.verdict, ())
+        for question in questions:
+            sentence = question if result.required else "the mapping has an open question"
+            yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
+
+
+def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+    suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
+    for result in results:
+        shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
+        if shapes and result.verdict is Verdict.HOLDS:
+            first, total = shapes[0], sum(shape.count for shape in shapes)
+            sentence = (
+                f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
+                f"such as {first.place}: {shorten(first.example)}"
+            )
+            step = f"map such lines, or dismiss them in the mapping: {first.dismiss}"
+            yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
+
+
+def _guesses(results: Sequence[CheckResult], trace: Trace) -> list[tuple[Guess, set[str] | None]]:
+    """Each guess that has alternatives, with the checks that rest on it. None stands for all checks."""
+    of_checks: dict[Guess, set[str]] = {}
+    for result in results:
+        dependents = {other.check for other in results if other.implied_by == result.check}
+        for guess in guesses_among(result.rests_on):
+            if guess.alternatives and result.verdict in DECIDED:
+                of_checks.setdefault(guess, set()).update({result.check}, dependents)
+    return [*((guess, None) for guess in guesses_among(trace.inferred) if guess.alternatives), *of_checks.items()]
+
+
+def _under(reading: Alternative, execution: Execution) -> Execution:
+    trace = without_repetitions(reading.reread()) if reading.reread else execution.trace
+    return Execution(trace, replace(execution.options, **reading.options))
+
+
+def _reversals(
+    chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
+) -> Iterator[Doubt]:
+    """Compares the results under two readings. A check that has no result under one of them has no events there."""
+    firsts, seconds = ({result.check: result for result in results} for results in (chosen, otherwise))
+    for name in firsts | seconds:
+        first, second = (by_name.get(name, CheckResult(check=name, applicable=False)) for by_name in (firsts, seconds))
+        if first.verdict is Verdict.NOT_APPLICABLE and second.required:
+            first = replace(first, required=True)
+        if _is_reversed(first, second):
+            outcome = {Verdict.HOLDS: "it holds", Verdict.VIOLATED: "it is violated"}.get(second.verdict, "it is open")
+            finding = f": {second.violations[0].summary}" if second.violations else "."
+            yield _ambiguity(first, guess, other, outcome + finding)
+
+
+def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
+    """Whether the second result takes away the first one's verdict. A reading without events takes away no pass."""
+    if first.verdict is Verdict.VIOLATED:
+        return second.verdict is not Verdict.VIOLATED
+    if second.verdict is Verdict.VIOLATED:
+        return first.verdict is not Verdict.UNKNOWN
+    examined_nothing = not second.reasons or has_code(second.reasons, Why.NOTHING_EXAMINED)
+    return first.verdict is Verdict.HOLDS and not examined_nothing
+
+
+def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:
+    for result in results:
+        if result.verdict in other.reverses and reads(result.check, other.fields):
+            outcome = "it may be violated." if result.verdict is Verdict.HOLDS else "it may hold."
+            yield _ambiguity(result, guess, other, outcome)
+
+
+def _ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
+    """Spells out both readings, and the option that chooses each."""
+    sentence = f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. If {other.reading}, {outcome}"
+    steps = (f"if the guess is right: {guess.declare}", f"if {other.reading}: {other.declare}")
+    return Doubt(result, Statement(Why.AMBIGUOUS, sentence), steps)
