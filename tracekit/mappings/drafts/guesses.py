@@ -1,26 +1,21 @@
-"""Guesses what a log's columns and values mean from their names. The words are in ``words.toml``."""
+"""Guesses what a log's columns and values mean from their names. The words are in ``formats/words.toml``."""
 
 from __future__ import annotations
 
 import re
-import tomllib
 from collections.abc import Iterable, Mapping
-from pathlib import Path
 
-_WORDS = tomllib.loads(Path(__file__).with_name("words.toml").read_text("utf-8"))
+from tracekit.formats.words import WORDS
+from tracekit.formats.words import split_words as split_words
+from tracekit.formats.words import word_list as word_list
 
 
 def _meanings(table: str) -> Mapping[str, str]:
     """Inverts a table of ``words.toml``, so that it maps each word to its meaning."""
-    return {word: meaning for meaning, words in _WORDS[table].items() for word in words.split()}
+    return {word: meaning for meaning, words in WORDS[table].items() for word in words.split()}
 
 
-def word_list(name: str) -> tuple[str, ...]:
-    """Returns one of the plain lists of ``words.toml``."""
-    return tuple(_WORDS["lists"][name].split())
-
-
-COLUMNS: Mapping[str, str] = _WORDS["columns"]
+COLUMNS: Mapping[str, str] = WORDS["columns"]
 """For each role, the names of columns that may have it, most likely first."""
 
 KINDS = _meanings("kinds")
@@ -64,11 +59,6 @@ def words(name: str) -> list[str]:
     if last in ("id", "name", "ip"):  # these need the previous part to mean anything
         last = f"{before.rpartition('.')[2]}_{last}"
     return split_words(last)
-
-
-def split_words(text: str) -> list[str]:
-    """Splits ``lockAcquired`` or ``LOCK_ACQUIRED`` into lock, acquired."""
-    return [word.lower() for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+", text)]
 
 
 def outcome_of(text: str) -> str | None:
