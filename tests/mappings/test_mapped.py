@@ -144,7 +144,7 @@ def test_text_lines(tmp_path: Path) -> None:
     assert fields(trace) == [
         {"kind": "send", "event": "a:0", "peer": "b", "index": 0}, {"kind": "receive", "event": "b:0", "index": 1}
     ]  # fmt: skip
-    assert trace.set_aside.counts == {"the pattern does not match": 1, UNKNOWN_KIND: 1}
+    assert trace.set_aside.counts == {"other output": 1, UNKNOWN_KIND: 1}
     assert trace.inferred == ("index: the order of the lines",)
 
 
@@ -181,7 +181,8 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
     assert (trace.run.model, trace.run.n, len(trace)) == ("kv", 3, 2)
     assert sorted((aside.place, aside.reason, aside.text) for aside in trace.set_aside.first) == [
         ("node.jsonl:2", "not JSON", '{"node":"a"'), ("node.jsonl:3", "not a JSON object", "[1]"),
-        ("node.jsonl:4", "the row names no process", ""), ("node.jsonl:5", UNKNOWN_KIND, "sleeps"),
+        ("node.jsonl:4", "the row names no process", '{"what":"send"}'),
+        ("node.jsonl:5", UNKNOWN_KIND, '{"node":"c","what":"sleeps"}'),
         ("node.jsonl:6", "not of type int64", "x"),
     ]  # fmt: skip
 

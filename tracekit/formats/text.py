@@ -17,6 +17,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable_value
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import Column
@@ -25,6 +26,7 @@ from tracekit.trace.trace import SetAside, SetAsides
 
 HEAD = 1 << 16
 """A format is recognised by this many bytes from the start of the file."""
+INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
 MAX_FIRST_LINE = 1 << 26
 GZIP_MAGIC = b"\x1f\x8b"
 UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
@@ -249,17 +251,38 @@ def _first_filled_line(data: bytes) -> str:
     return data[:4096].lstrip().partition(b"\n")[0].rstrip().decode("utf-8", "replace")
 
 
+@immutable_value
+class Clues:
+    """What a reader knows about the lines that it does not use.
+
+    Attributes
+    ----------
+    harmless, suspect: expressions for lines that certainly are not events, and for lines that may be. The first wins.
+    by_words: whether the system's events can have any wording. If not, only damaged lines matter.
+    dismissed: the shapes that the mapping declares harmless, or None if no mapping is in use.
+    """
+
+    harmless: str = ""
+    suspect: str = ""
+    by_words: bool = False
+    dismissed: tuple[str, ...] | None = None
+
+
 class Rejects:
-    """Collects the rows and fields that a reader skips, with their line numbers."""
+    """Collects the rows and fields that a reader skips, with their line numbers.
+
+    A `Ledger` also accounts for all other lines. The methods that only serve this purpose do nothing here.
+    """
 
     def __init__(self, source: str) -> None:
         self.source = source
         self.counts: dict[str, int] = {}
+        self.whole: dict[str, int] = {}  # the counts without single fields
         self.first: list[SetAside] = []
 
     def add(self, line: int, reason: str, text: str = "", field: str | None = None) -> None:
         """Records one skipped row, or one skipped field."""
-        self.counts[reason] = self.counts.get(reason, 0) + 1
+        self._count(reason, 1, field)
         if len(self.first) < SetAsides.KEPT:
             self.first.append(SetAside(f"{self.source}:{line}", reason, shorten(text), field))
 
@@ -269,7 +292,29 @@ class Rejects:
         for k, line in enumerate(lines[:shown]):
             self.add(line, reason, text(k), field)
         if len(lines) > shown:
-            self.counts[reason] = self.counts.get(reason, 0) + len(lines) - shown
+            self._count(reason, len(lines) - shown, field)
+
+    def _count(self, reason: str, number: int, field: str | None) -> None:
+        self.counts[reason] = self.counts.get(reason, 0) + number
+        if field is None:
+            self.whole[reason] = self.whole.get(reason, 0) + number
+
+    def use(self, lines: Int64 | Sequence[int]) -> None:
+        """Records lines that were understood although no event names them."""
+
+    def ignore(self, lines: Int64 | Sequence[int]) -> None:
+        """Records lines that the format defines and no check needs."""
+
+    def doubt(self, lines: Int64 | Sequence[int]) -> None:
+        """Says that skipped lines may be other output."""
+
+    def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
+        """Returns the numbers by which to refer to records that are not lines."""
+        return lines
+
+    def line_of(self, numbers: Int64) -> Int64:
+        """Returns the lines on which records start."""
+        return numbers
 
     def result(self) -> SetAsides:
         """Returns what was collected, in the form that `assemble` takes."""

@@ -19,7 +19,17 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.formats.text import Rejects, coded, collector_paused, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.accounting import Ledger
+from tracekit.formats.text import (
+    Rejects,
+    coded,
+    collector_paused,
+    constant,
+    first_line,
+    read_bytes,
+    strip_colours,
+    wrong_format,
+)
 from tracekit.formats.times import nanoseconds, resolution
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks
@@ -28,6 +38,7 @@ from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.rows import Table, read_table
 from tracekit.mappings.templates import UNFITTED
+from tracekit.mappings.unmapped import clues_of, keep_understood, only_calls
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
 from tracekit.trace.join import index_from_line_order
@@ -59,9 +70,10 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         return read_spans_with([path], mapping)
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
-        rejects = Rejects(path.name)
+        plain = data if mapping.layout.keep_colours else strip_colours(data)
+        rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain)
         paths = [column for source in mapping.sources for column in source.paths]
-        table = read_table(data, mapping.layout, path, paths, rejects)
+        table = read_table(plain, mapping.layout, path, paths, rejects)
         if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
             raise TracekitError(
                 "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
@@ -69,22 +81,21 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
             )  # fmt: skip
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
-        return _apply(path, mapping, table, rejects)
+        return rejects.close(_apply(path, mapping, table, rejects), clues_of(mapping), by_line=False)
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
     """Reads files with a ``[spans]`` mapping. They are merged first, since any of them may have the writes."""
-    from tracekit.mappings.span_rows import read_span_rows
+    from tracekit.mappings.span_rows import with_span_rows
 
     path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
-    rejects = Rejects(path.name)
     with collector_paused():
-        trace = _apply(path, mapping, read_span_rows(paths, mapping, rejects), rejects)
+        trace = with_span_rows(paths, mapping, lambda table, ledger: _apply(path, mapping, table, ledger))
     assumed = ["no span was dropped by sampling"] + ["the files record one run (else: --separate)"] * (len(paths) > 1)
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 
-def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Rejects) -> Trace:
+def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Ledger) -> Trace:
     for source in mapping.sources:
         _require(path, mapping, source, table)
     reader = _Reader(table, rejects)
@@ -92,8 +103,13 @@ def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Rejects) -> 
     if events and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
     if mapping.operation:
-        events.append(operations_as_events(reader.columns(mapping.operation), reader.resolutions, table, rejects))
-    every = reduce(Events.merge, events)
+        events.append(
+            only_calls(
+                reader.columns(mapping.operation), table,
+                lambda columns, calls: operations_as_events(columns, reader.resolutions, calls, rejects),
+            )
+        )  # fmt: skip
+    every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     return _trace(path, mapping, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
 
 
@@ -391,13 +407,13 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
 def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) -> Trace:
     rows = events.rows
     columns: dict[str, AnyColumn] = {
-        "source": constant(path.name, len(rows)), "line": Column(reader.table.lines[rows]),
+        "source": constant(path.name, len(rows)), "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
     }  # fmt: skip
     if mapping.layout.kind == "spans":
         columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
     processes, inferred = mapping.processes, (*reader.assumed, *events.assumed)
     if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
-        inferred += ("messages that fit no template of the mapping do not matter (assumed)",)
+        inferred += ("messages that fit no template of the mapping matter only if they look like events (assumed)",)
     appends = "f" in events.columns and "append" in events.columns["f"].labels
     for target, values in events.columns.items():
         if target != "vclock":
@@ -411,10 +427,7 @@ def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) ->
     run = mapping.run
     if events.error_ns:
         run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})
-    return assemble(
-        columns, at=str(path), path=str(path), processes=processes, run=run, set_aside=reader.rejects.result(),
-        inferred=inferred,
-    )  # fmt: skip
+    return assemble(columns, at=str(path), path=str(path), processes=processes, run=run, inferred=inferred)
 
 
 _ARROW = {Type.TEXT: pa.string(), Type.INT: pa.int64(), Type.FLOAT: pa.float64(), Type.BOOL: pa.bool_(),

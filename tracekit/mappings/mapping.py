@@ -25,6 +25,7 @@ from tracekit.trace.schema import REQUIRED
 
 TOP = ("absent", "csv", "drafted", "encoding", "event", "ignore", "one_recorder", "only", "operation", "run",
        "spans", "templates", "text")  # fmt: skip
+LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
 SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
@@ -146,6 +147,7 @@ class MappingFile:
     operation: the sources of [operation], or none if there is no such table.
     one_recorder: whether line order is event order, even if the lines have times.
     drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
+    harmless: the shapes of lines that do not matter if they are not understood.
     """
 
     path: Path
@@ -156,6 +158,12 @@ class MappingFile:
     processes: tuple[str, ...]
     one_recorder: bool = False
     drafted: bool = False
+    harmless: tuple[str, ...] = field(default=(), kw_only=True)
+
+    @property
+    def name(self) -> str:
+        """What messages call the mapping. One that ships with tracekit has the name of its format."""
+        return self.path.stem if self.path.parent == LIBRARY else self.path.name
 
     @property
     def sources(self) -> tuple[Source, ...]:
@@ -229,6 +237,7 @@ class _Parser:
         )  # fmt: skip
 
     def mapping(self, raw: dict[str, Any]) -> MappingFile:
+        harmless = tuple(_pop_harmless(raw))
         for key in raw:
             if key not in TOP:
                 raise self.unknown("a mapping has no entry", key, self.at(key), TOP)
@@ -254,7 +263,7 @@ class _Parser:
         layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
-            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one, drafted,
+            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one, drafted, harmless=harmless,
         )  # fmt: skip
 
     def flag(self, key: str, table: Mapping[str, Any]) -> bool:
@@ -403,6 +412,16 @@ class _Parser:
             raise self.invalid(target, value, "bits = [first, last], counted from 0, the lowest")
         first, last = (self.number(target, bit, 0, 127) or 0 for bit in value)
         return first, last
+
+
+def _pop_harmless(value: Any) -> Iterator[str]:
+    """Removes the lines ``harmless.'shape' = true`` and yields their shapes. They may be in any table."""
+    if isinstance(value, dict):
+        shapes = value.get("harmless")
+        if isinstance(shapes, dict) and all(isinstance(flag, bool) for flag in shapes.values()):
+            yield from (shape for shape, flag in value.pop("harmless").items() if flag)
+    for inner in value.values() if isinstance(value, dict) else value if isinstance(value, list) else ():
+        yield from _pop_harmless(inner)
 
 
 def _is_unit(unit: Any) -> bool:

@@ -17,13 +17,16 @@ import pyarrow.compute as pc
 import pyarrow.csv as pa_csv
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, difference
 from tracekit.base.threads import parallel_map
 from tracekit.formats.expressions import Expression
-from tracekit.formats.text import Rejects, split_lines, strip_colours
+from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
+from tracekit.formats.text import INSIDE_QUOTES, Rejects, split_lines, strip_colours
 from tracekit.formats.values import Values, number_or_text, parse
+from tracekit.mappings.json_documents import split_documents
 from tracekit.mappings.mapping import Layout
 from tracekit.mappings.templates import UNFITTED, Template, apply_templates
+from tracekit.trace.assemble import other_header, repeated_column
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import IGNORED
 
@@ -244,12 +247,19 @@ def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], re
     """
     keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
     lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
+    wanted = [*paths, *layout.templates, *(kept.column for kept in layout.filters if kept.column)]
+    if layout.kind == "jsonl" and (records := split_documents(lines, texts, _first_names(wanted))):
+        lines, texts = rejects.in_records(*records), records[1]
     for kept in layout.filters:
         if kept.expression is not None:
             lines, texts = _select_lines(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
     read = {"jsonl": _jsonl, "csv": _csv, "text": _text}[layout.kind]
-    wanted = [*paths, *layout.templates, *(kept.column for kept in layout.filters if kept.column)]
     return select_rows(read(lines, texts, layout, wanted, rejects), layout, file, rejects)
+
+
+def _first_names(paths: Sequence[str]) -> set[str]:
+    """Returns the names that a row must have for the paths to lead anywhere."""
+    return {*paths, *(name for path in paths for name, _ in _steps(path)[:1])}
 
 
 def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> Table:
@@ -287,10 +297,9 @@ def _matches(texts: pa.Array, expression: str) -> Bool:
 
 
 def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
-    """Reads one object per line. A file that is one array, or has multi-line objects, is split into objects first."""
+    """Reads one object per line or record."""
     objects = numbers_of(pc.starts_with(texts, "{"))
-    if not objects.all() or len(texts) == 1:
-        lines, texts = _documents(lines, texts, paths) or (lines, texts)
+    if not objects.all():
         filled = ~_matches(texts, r"^\s*$")
         lines, texts = lines[filled], texts.filter(pa.array(filled))
     table = JsonTable(lines, texts, {})
@@ -298,68 +307,26 @@ def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], 
         table.load(paths)
     except ValueError:
         good = numbers_of(_query(texts, "SELECT json_valid(text) FROM log").column(0).combine_chunks())
+        rejects.doubt(lines[~good])
         lines, texts = _select_lines(good, lines, texts, rejects, "not JSON")
         table = JsonTable(lines, texts, {})
         table.load(paths)
     if not objects.all():
         objects = _matches(texts, r"^\s*\{")
+        rejects.doubt(lines[~objects & ~_matches(texts, r"^\s*\[")])
         _select_lines(objects, lines, texts, rejects, "not a JSON object")
-        return table.take(np.flatnonzero(objects))
-    return table
+        return _without_repeated_keys(table.take(np.flatnonzero(objects)), paths, rejects)
+    return _without_repeated_keys(table, paths, rejects)
 
 
-def _documents(lines: Int64, texts: pa.Array, paths: Sequence[str]) -> tuple[Int64, pa.Array] | None:
-    """Returns the objects of an array or of concatenated multi-line JSON, or None if the file is neither.
-
-    If the file is one object that contains an array of objects, that array has the rows, unless a path refers to the
-    object itself.
-    """
-    if not len(texts) or texts[0].as_py().lstrip()[:1] not in ("[", "{"):
-        return None
-    written = texts.to_pylist()
-    if len(written) > 1 and _is_object(written[0]):
-        return None  # this is JSON Lines with some bad lines
-    text = "\n".join(written)
-    ranges = _members(text, text.index("[") + 1 if text.lstrip()[0] == "[" else 0)
-    if len(ranges) == 1 and (rows := _rows_inside(json.loads(text[slice(*ranges[0])]), paths)):
-        lists = (_members(text, match.end()) for match in re.finditer(r"\[(?=\s*\{)", text))
-        ranges = next(some for some in lists if len(some) == len(rows) and json.loads(text[slice(*some[0])]) == rows[0])
-    ends = np.cumsum([len(line) + 1 for line in written])
-    numbers = lines[np.searchsorted(ends, [start for start, _ in ranges], side="right")]
-    return (numbers, pa.array([text[start:end] for start, end in ranges], pa.large_string())) if ranges else None
-
-
-def _rows_inside(whole: Any, paths: Sequence[str]) -> list[Any]:
-    """Returns the only array of objects in an object, even if nested. It is empty if a path refers to the object."""
-    rows: list[Any] = []
-    while isinstance(whole, dict) and not whole.keys() & {name for path in paths for name, _ in _steps(path)[:1]}:
-        lists = [v for v in whole.values() if isinstance(v, list) and v and all(isinstance(row, dict) for row in v)]
-        if len(lists) != 1:
-            break
-        rows, whole = lists[0], lists[0][0] if len(lists[0]) == 1 else None
-    return rows
-
-
-def _is_object(text: str) -> bool:
-    try:
-        return isinstance(json.loads(text), dict)
-    except (ValueError, RecursionError):
-        return False
-
-
-def _members(text: str, place: int) -> list[tuple[int, int]]:
-    """Returns the ranges of the JSON values up to the end of the text or array, or none if anything is invalid."""
-    decoder, gap = json.JSONDecoder(), re.compile(r"[\s,]*")
-    ranges: list[tuple[int, int]] = []
-    while True:
-        start = gap.match(text, place).end()  # type: ignore[union-attr]  # it matches nothing as well
-        if start == len(text) or text[start] == "]":
-            return ranges
-        try:
-            _, place = decoder.raw_decode(text, start)
-        except (ValueError, RecursionError):
-            return []
-        ranges.append((start, place))
+def _without_repeated_keys(table: Table, paths: Sequence[str], rejects: Rejects) -> Table:
+    """Skips the rows that give different values to a key that the mapping reads."""
+    repeated = repeated_keys(table.texts, _first_names(paths))
+    if not repeated:
+        return table
+    for row, key in repeated.items():
+        rejects.add(int(table.lines[row]), REPEATED_KEY.format(key), table.texts[row].as_py().strip())
+    return table.take(difference(np.arange(len(table)), list(repeated)))
 
 
 def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
@@ -372,6 +339,7 @@ def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], r
         ignored = others & layout.ignore_rest.found_in(texts)
         _select_lines(~ignored, lines, texts, rejects, IGNORED)
         others &= ~ignored
+    rejects.doubt(lines[others])
     _select_lines(~others, lines, texts, rejects, "the pattern does not match")
     captures = captures.filter(pa.array(matched))
     columns = {name: _cells(pc.struct_field(captures, [k])) for k, name in enumerate(layout.pattern.groups)}
@@ -423,13 +391,52 @@ def _csv(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], re
         (f"{line.translate(replacements)}\n" for line in written[begin:]), delimiter=delimiter, skipinitialspace=True
     )
     names = list(layout.columns) or _column_names(next(rows, []), paths)
+    _require_distinct([name for name in names if name in paths] if layout.columns else names, lines, begin, rejects)
+    rejects.use(lines[begin : begin + rows.line_num])
     lines, texts, begin = lines[begin:], texts[begin:], begin + rows.line_num
     cells = _read_with_arrow(written[begin:], len(names), delimiter)
     places = np.arange(rows.line_num, len(lines))
     if cells is None:
         cells, places = _read_with_csv(rows, lines, len(names), rejects)
+        _account_for_long_rows(places, cells, lines, texts, delimiter, rejects)
     columns = {name: _cells(column) for name, column in zip(names, cells, strict=True)}
-    return Table(lines[places], texts.take(pa.array(places)), columns)
+    table = Table(lines[places], texts.take(pa.array(places)), columns)
+    return _without_headers(table, rejects) if len(columns) == len(names) > 1 else table
+
+
+def _require_distinct(names: Sequence[str], lines: Int64, header: int, rejects: Rejects) -> None:
+    if twice := next((name for name in names if name and names.count(name) > 1), None):
+        raise repeated_column(twice, f"{rejects.source}, line {lines[header]}" if len(lines) else rejects.source)
+
+
+def _without_headers(table: Table, rejects: Rejects) -> Table:
+    """Removes the copies of the header that concatenating files leaves. Raises TracekitError TK104 if one differs."""
+    names = [_normalize(name) for name in table.columns]
+    first = next(iter(table.columns.values()))
+    words = first.distinct.filter(pa.array(~_matches(first.distinct, r"^[\d\W]|\d\d$"))).to_pylist()
+    headers = []
+    for row in np.flatnonzero(first.among([word for word in words if _normalize(word) in names])).tolist():
+        cells = [
+            _normalize(v.distinct[v.codes[row]].as_py()) if v.codes[row] >= 0 else "" for v in table.columns.values()
+        ]
+        if cells == names:
+            headers.append(row)
+        elif sorted(cells) == sorted(names):
+            raise other_header(f"{rejects.source}, line {table.lines[row]}")
+    rejects.use(table.lines[headers])
+    return table.take(difference(np.arange(len(table)), headers)) if headers else table
+
+
+def _account_for_long_rows(
+    places: Int64, cells: Sequence[pa.Array], lines: Int64, texts: pa.Array, delimiter: str, rejects: Rejects
+) -> None:
+    """Enters the further lines of cells with line breaks. A stray quote can make such a cell of whole rows."""
+    breaks = sum(numbers_of(pc.count_substring(column, "\n")) for column in cells) + np.zeros(len(places), np.int64)
+    further = np.repeat(places + 1 - (np.cumsum(breaks) - breaks), breaks) + np.arange(breaks.sum())
+    further = further[further < len(lines)]
+    is_row = numbers_of(pc.count_substring(texts.take(further), delimiter)) == len(cells) - 1
+    rejects.use(lines[further])
+    _select_lines(~is_row, lines[further], texts.take(further), rejects, INSIDE_QUOTES)
 
 
 def _delimiter(lines: Sequence[str], layout: Layout, paths: Sequence[str]) -> str:
@@ -515,6 +522,8 @@ def _read_with_csv(
             kept.append(cells)
             places.append(place)
         elif cells:
+            if len(cells) == 1:  # a title or a footer, unless it looks like the start of a row
+                rejects.doubt([int(lines[place])])
             reason = "the row has not as many cells as there are columns"
             rejects.add(int(lines[place]), reason, rows.dialect.delimiter.join(cells))
     columns_of = list(zip(*kept, strict=True)) if kept else [()] * columns

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -10,13 +11,15 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.errors import TracekitError
-from tracekit.formats.text import Rejects, first_line, open_stream, read_block
+from tracekit.formats.accounting import Ledger
+from tracekit.formats.text import first_line, open_stream, read_block
 from tracekit.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
 from tracekit.formats.tracing.span_files import merge_traced
 from tracekit.formats.tracing.span_table import FIELDS, SpanTable
 from tracekit.formats.values import Values
 from tracekit.mappings.mapping import MappingFile
 from tracekit.mappings.rows import Table, select_rows
+from tracekit.mappings.unmapped import clues_of
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.join import join
 from tracekit.trace.parquet import MAGIC, read_parquet
@@ -26,8 +29,10 @@ READERS = (otlp_json.FORMAT, otlp_protobuf.FORMAT, jaeger_json.FORMAT, zipkin.FO
 MILLISECOND = 10**6
 
 
-def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects) -> Table:
-    """Returns a row for each span that the mapping selects. All values are strings, since Zipkin has no other type.
+def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[[Table, Ledger], Trace]) -> Trace:
+    """Applies a mapping to a row for each span that it selects. All values are strings, since Zipkin has no other type.
+
+    The trace has the accounts of the files, and then one of their spans.
 
     Raises
     ------
@@ -35,21 +40,24 @@ def read_span_rows(paths: Sequence[Path], mapping: MappingFile, rejects: Rejects
     """
     spans = SpanTable(join(merge_traced([_read(path) for path in paths])))
     path = Path(spans.trace.path or paths[0])
-    rejects.counts.update(spans.trace.set_aside.counts)
-    rejects.first += spans.trace.set_aside.first
     columns = spans.attributes() | {name: spans.text(name) for name in FIELDS}
     columns["span.start"], columns["span.end"] = _intervals(*spans.times())
     columns["span.source"] = spans.text("source")
     columns["span.session"] = _sessions(columns["span.service"], columns["span.trace"].fill_null(""))
     lines = np.where(spans.lines() > 0, spans.lines(), np.arange(len(spans)) + 1)
     values = {name: Values.of_texts(column.cast(pa.string())) for name, column in columns.items()}
-    table = select_rows(Table(lines, columns["span.name"].fill_null(""), values), mapping.layout, path, rejects)
+    ledger, names = Ledger(path.name, mapping.name, b""), columns["span.name"].fill_null("")
+    table = select_rows(Table(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger)
+    ledger.unit = "span"
     if not len(table):
         raise TracekitError(
             "TK204", "the mapping selects none of the spans", at=str(mapping.path),
             found=f"the spans have {', '.join(table.names())}"[:400], help="check `only` and `ignore`",
         )  # fmt: skip
-    return table
+    trace = ledger.close(apply(table, ledger), clues_of(mapping))
+    return replace(
+        trace, accounts=(*spans.trace.accounts, *trace.accounts), set_aside=spans.trace.set_aside + trace.set_aside
+    )
 
 
 def _intervals(start: pa.Array, end: pa.Array) -> tuple[pa.Array, pa.Array]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from tracekit.base.words import count
+from tracekit.base.words import clean, count
 from tracekit.trace.accounts import Account
 
 SHOWN_SHAPES = 3
@@ -17,7 +17,9 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> lis
         lines += [_totals(account), *account.notes]
         shapes = [shape for shape in account.shapes if verbose or shape.fields]
         for shape in shapes[: None if verbose else SHOWN_SHAPES]:
-            lines.append(f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {shape.example}")
+            lines.append(f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {clean(shape.example)}")
+            if shape.fields and shape.dismiss:
+                lines.append(f"  if it does not, add to the mapping: {shape.dismiss}")
     return lines
 
 

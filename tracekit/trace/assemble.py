@@ -18,6 +18,7 @@ from tracekit.trace.trace import SetAside, SetAsides, Trace, process_order
 
 SLICE = 1 << 16
 
+NO_PROCESS = "the row names no process"
 UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
 
 
@@ -63,7 +64,7 @@ def assemble(
     process_column = _text(columns["process"])
     names = _texts(process_column)
     kind = _kind_codes(_text(columns["kind"]))
-    bad = log.rows(_blank(process_column), "the row names no process", columns["process"])
+    bad = log.rows(_blank(process_column), NO_PROCESS, columns["process"])
     bad |= log.rows(~bad & (kind < 0), UNKNOWN_KIND, columns["kind"])
     seq = columns.get("seq")
     if isinstance(seq, Column):
@@ -170,6 +171,19 @@ def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
             raise TracekitError(
                 "TK104", f"column {name} has the wrong type", at=at, found=describe(column), want=str(field.type)
             )
+
+
+def repeated_column(name: str, at: str) -> TracekitError:
+    """Returns error TK104 for a table in which two columns have the same name."""
+    return TracekitError("TK104", f"two columns are named {name}", at=at, help="rename or remove one of them")
+
+
+def other_header(at: str) -> TracekitError:
+    """Returns error TK104 for concatenated tables whose columns are in different orders."""
+    return TracekitError(
+        "TK104", "a second header has the columns in another order", at=at,
+        help="split the file at this line, and name both parts",
+    )  # fmt: skip
 
 
 def describe(column: AnyColumn) -> str:

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 
 NOT_AN_EVENT = "not a history line"
+NO_EVENT = "other output"
 NOT_MATCHED = "the expression finds no event here"
 IGNORED = "ignored, as the mapping says"
 TORN = "a torn line: its writer was stopped while writing it"
@@ -48,7 +49,7 @@ class SkipKind(Enum):
 
 
 _SKIP_KINDS = {
-    **dict.fromkeys((NOT_AN_EVENT, NOT_MATCHED, NO_CONTEXT), SkipKind.OTHER_OUTPUT),
+    **dict.fromkeys((NOT_AN_EVENT, NO_EVENT, NOT_MATCHED, NO_CONTEXT), SkipKind.OTHER_OUTPUT),
     IGNORED: SkipKind.IGNORED,
     TORN: SkipKind.TORN,
 }

@@ -43,9 +43,10 @@ MISREAD = {
 @pytest.mark.parametrize("question", MISREAD)
 def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
     command, alarm = f"analyze {drafted('log', MISREAD[question])}", question.startswith("unsure")
+    mapping = Path("log.toml")
+    mapping.write_text(mapping.read_text() + "harmless.'yielded lock cron' = true\n")  # it would excuse the alarm too
     found = run(command)
     assert "exit 3" in found and f"log.toml ({question})" in found and ("suspected:" in found) == alarm
-    mapping = Path("log.toml")
     mapping.write_text(re.sub(r"(?m)^un(sure|read).*", "", mapping.read_text()))
     assert f"exit {int(alarm)}" in run(command)
 

@@ -1,0 +1,318 @@
+"""Accounts for every line or record of an input. All readers fill `Trace.accounts` through this module.
+
+The total is counted here, apart from the reader. A line is used only if an event comes from it or the reader says so,
+and ignored only if it is blank or the reader says so. Every other line is not understood, so a reader cannot lose one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.base.words import shorten
+from tracekit.formats.text import Clues, Rejects, all_lines
+from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.guesses import ANY_FIELD
+from tracekit.trace.trace import IGNORED, NO_EVENT, SetAsides, SkipKind, Trace, skip_kind
+
+if TYPE_CHECKING:
+    from tracekit.formats.leftovers import Judge
+
+Numbers = Int64 | Sequence[int]
+
+UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
+"""What is known about a line."""
+AS_SKIPPED, DISMISSED, HARMLESS = range(3)
+"""What its shape changes about a line that was skipped."""
+SAMPLE = 4000
+"""How many used lines the others are compared with."""
+MAX_SHAPES = 200
+"""An account lists this many shapes, and then one entry for all the others that could have recorded the same fields."""
+
+
+@immutable
+class Messages:
+    """Lines that the reader could split into parts, and whose message it did not understand.
+
+    Attributes
+    ----------
+    texts: the part of each line that is to be judged.
+    models: the same part of some lines that were understood.
+    lacking: if the lines were used for something else, the fields that they may still lack. A line that shows no sign
+        of these stays used.
+    """
+
+    lines: Int64
+    texts: pa.Array
+    models: pa.Array
+    lacking: Collection[str] | None = None
+
+
+class _Skipped(NamedTuple):
+    lines: Numbers
+    reason: str
+    text: Callable[[int], str] | str
+    field: str | None
+
+
+class _Group(NamedTuple):
+    shape: str
+    fields: tuple[str, ...]
+    lines: Int64
+    example: str
+
+
+class Ledger(Rejects):
+    """Collects what a reader does with each line of one text, and then draws up its account.
+
+    Parameters
+    ----------
+    reader: the name of the format or mapping.
+    data: the decompressed text, or the part of it that starts at line `first`.
+    """
+
+    def __init__(self, source: str, reader: str, data: bytes, first: int = 1) -> None:
+        super().__init__(source)
+        data = data if b"\n" in data else data.replace(b"\r", b"\n")
+        self.reader, self.data, self.unit, self.offset = reader, data, "line", first
+        total = data.count(b"\n") + (bool(data) and not data.endswith(b"\n"))
+        self.status = np.zeros(total, np.int8)
+        self.places: Int64 | None = None
+        self.skipped: list[_Skipped] = []
+        self.doubtful: list[Numbers] = []
+        self.messages: list[Messages] = []
+        self.notes: list[str] = []
+
+    @cached_property
+    def texts(self) -> pa.Array:
+        """The text of each line or record."""
+        return all_lines(self.data).view(pa.large_string())
+
+    def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
+        """Counts records from here on, given every piece of the text with its line. Returns the records' numbers."""
+        self.unit, self.offset, self.places, self.texts = "record", 1, lines, texts
+        self.status = np.zeros(len(lines), np.int8)
+        return np.arange(1, len(lines) + 1)
+
+    def line_of(self, numbers: Int64) -> Int64:
+        """Returns the lines on which records start."""
+        return numbers if self.places is None else self.places[numbers - 1]
+
+    # What the reader says
+
+    def add(self, line: int, reason: str, text: str = "", field: str | None = None) -> None:
+        """Records one skipped line, or one skipped field."""
+        self.counts[reason] = self.counts.get(reason, 0) + 1
+        self.skipped.append(_Skipped((line,), reason, shorten(text), field))
+
+    def add_many(self, lines: Sequence[int], reason: str, text: Callable[[int], str], field: str | None = None) -> None:
+        """Records many lines or fields with one reason."""
+        if len(lines):
+            self.counts[reason] = self.counts.get(reason, 0) + len(lines)
+            self.skipped.append(_Skipped(lines, reason, text, field))
+
+    def use(self, lines: Numbers) -> None:
+        """Records lines that were understood although no event names them: headers, or the rest of a long record."""
+        self._mark(lines, USED)
+
+    def use_between(self, firsts: Int64, lasts: Int64) -> None:
+        """Records as used all the lines of records, given the first and the last line of each."""
+        size = len(self.status) + 1
+        opened = np.bincount(firsts - self.offset, minlength=size) - np.bincount(
+            lasts - self.offset + 1, minlength=size
+        )
+        self.status[np.cumsum(opened)[:-1] > 0] = USED
+
+    def ignore(self, lines: Numbers) -> None:
+        """Records lines that the format defines and no check needs, such as comments."""
+        self._mark(lines, PASSED_OVER)
+
+    def ignore_matching(self, expression: str) -> None:
+        """Does what `ignore` does for the lines so far unexplained in which RE2 finds an expression."""
+        self.status[(self.status == UNEXPLAINED) & self.matching(expression)] = PASSED_OVER
+
+    def matching(self, expression: str) -> Bool:
+        """Returns in which lines RE2 finds an expression."""
+        return numbers_of(pc.match_substring_regex(self.texts, expression))[: len(self.status)]
+
+    def doubt(self, lines: Numbers) -> None:
+        """Says that lines which were skipped as unreadable may be other output, so that their shapes must decide."""
+        self.doubtful.append(lines)
+
+    def is_skipped(self, lines: Int64) -> Bool:
+        """Returns which of the lines have been skipped as a whole."""
+        return isin(lines, [line for skipped in self.skipped if skipped.field is None for line in skipped.lines])
+
+    def _mark(self, lines: Numbers, status: int) -> None:
+        places = np.asarray(lines, np.int64) - self.offset
+        self.status[places[(places >= 0) & (places < len(self.status))]] = status
+
+    # The account
+
+    def close(self, trace: Trace, clues: Clues = Clues(), *, by_line: bool = True) -> Trace:  # noqa: B008
+        """Adds the account and what was skipped to the reader's trace.
+
+        by_line: the column `line` shows which lines were used.
+        """
+        if by_line and self.places is None and (line := trace.get("line")) is not None:
+            self.use(line.values)
+        account, set_aside = self.settle(clues, trace)
+        return replace(trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside)
+
+    def settle(self, clues: Clues = Clues(), trace: Trace | None = None) -> tuple[Account, SetAsides]:  # noqa: B008
+        """Returns the account, and the skipped input. O(lines) in NumPy if every line is used."""
+        self._mark_skipped()
+        rest = np.flatnonzero(self.status == UNEXPLAINED)
+        if len(rest):
+            self.status[rest[numbers_of(pc.match_substring_regex(self.texts.take(rest), r"^\s*$"))]] = PASSED_OVER
+        groups = list(self._groups(clues, trace))
+        relabelled = np.zeros(len(self.status) + 1, np.int8)
+        if clues.dismissed:
+            from tracekit.formats.leftovers import is_dismissed
+
+            for group in groups:
+                if is_dismissed(group.shape, clues.dismissed):
+                    self.status[group.lines], relabelled[group.lines] = PASSED_OVER, DISMISSED
+            groups = [group for group in groups if not relabelled[group.lines[0]]]
+        for group in groups:
+            if trace is not None and not any(field == ANY_FIELD or field in trace for field in group.fields):
+                relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
+        account = Account(
+            self.source, self.reader, self.unit, len(self.status), int((self.status == USED).sum()),
+            int((self.status == PASSED_OVER).sum()), self._shapes(groups, clues), tuple(self.notes),
+        )  # fmt: skip
+        return account, self._set_aside(relabelled)
+
+    def result(self) -> SetAsides:
+        """Returns what was skipped, before any shape is judged."""
+        return self._set_aside(np.zeros(len(self.status) + 1, np.int8))
+
+    def _mark_skipped(self) -> None:
+        statuses = {
+            SkipKind.IGNORED: PASSED_OVER, SkipKind.OTHER_OUTPUT: UNEXPLAINED, SkipKind.TORN: TORN,
+            SkipKind.UNREADABLE: UNREADABLE,
+        }  # fmt: skip
+        by_reason: dict[str, list[int]] = {}
+        for skipped in self.skipped:
+            if skipped.field is None:
+                by_reason.setdefault(skipped.reason, []).extend(skipped.lines)
+        for reason, lines in by_reason.items():
+            self._mark(lines, statuses[skip_kind(reason)])
+        for doubtful in self.doubtful:
+            self._mark(doubtful, UNEXPLAINED)
+
+    def _groups(self, clues: Clues, trace: Trace | None) -> Iterator[_Group]:
+        """Yields the lines that were not understood, by shape. Lines count from 0 here."""
+        if not self.messages and ((self.status == USED) | (self.status == PASSED_OVER)).all():
+            return
+        from tracekit.formats.leftovers import Judge
+
+        key = None if trace is None else trace.get("key")
+        keys = [] if key is None or key.texts is None else key.texts[:SAMPLE].to_pylist()
+        rest = self.status == UNEXPLAINED
+        for some in self.messages:
+            places = some.lines - self.offset
+            judged = np.flatnonzero(self.status[places] == (UNEXPLAINED if some.lacking is None else USED))
+            judge = Judge(replace(clues, suspect=""), some.models, keys)
+            for group in _by_shape(places[judged], some.texts.take(judged), judge):
+                fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
+                if fields or some.lacking is None:
+                    self.status[group.lines], rest[group.lines] = UNEXPLAINED, False
+                    yield group._replace(fields=fields)
+        if len(places := np.flatnonzero(rest)):
+            judge = Judge(clues, self.texts.take(sample(np.flatnonzero(self.status == USED))), keys)
+            yield from _by_shape(places, self.texts.take(places), judge)
+        for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
+            places = np.flatnonzero(self.status == status)
+            yield from (group._replace(fields=fields) for group in _by_shape(places, self.texts.take(places), None))
+
+    def _shapes(self, groups: list[_Group], clues: Clues) -> tuple[Shape, ...]:
+        if not groups:
+            return ()
+        from tracekit.formats.leftovers import dismissal
+
+        groups = sorted(groups, key=lambda group: (len(group.lines), not group.fields, group.lines[0]))
+        listed = {id(group) for group in sorted(groups, key=lambda group: not group.fields)[:MAX_SHAPES]}
+        shapes: dict[object, Shape] = {}
+        for group in groups:
+            name = id(group) if id(group) in listed else group.fields
+            if name in shapes:
+                shapes[name] = replace(shapes[name], count=shapes[name].count + len(group.lines))
+                continue
+            place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
+            dismiss = "" if clues.dismissed is None else dismissal(group.shape)
+            shapes[name] = Shape(
+                shorten(" ".join(group.example.split())), place, len(group.lines), group.fields, dismiss
+            )
+        return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
+
+    def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
+        """Returns the skipped input. Lines that were dismissed or are harmless no longer count as unreadable."""
+        rejects, any_relabelled = Rejects(self.source), relabelled.any()
+        for lines, reason, text, field in self.skipped:
+            if isinstance(text, str) and self.places is None and (not any_relabelled or _is_harmless(reason)):
+                rejects.add(lines[0], reason, text, field)
+                continue
+            numbers = np.asarray(lines, np.int64)
+            labels = relabelled[np.clip(numbers - self.offset, 0, len(self.status))]
+            reasons = {AS_SKIPPED: reason}
+            if field is None:
+                reasons |= {DISMISSED: IGNORED, HARMLESS: reason if _is_harmless(reason) else NO_EVENT}
+            for label, why in reasons.items():
+                some = np.flatnonzero(labels == label)
+                rejects.add_many(self.line_of(numbers[some]).tolist(), why, _texts_of(text, some), field)
+        return rejects.result()
+
+
+def _is_harmless(reason: str) -> bool:
+    return skip_kind(reason) is not SkipKind.UNREADABLE
+
+
+def _texts_of(text: Callable[[int], str] | str, chosen: Int64) -> Callable[[int], str]:
+    return lambda k: text if isinstance(text, str) else text(int(chosen[k]))
+
+
+def sample(rows: Int64) -> Int64:
+    """Returns up to `SAMPLE` of the rows, evenly spread."""
+    return rows[:: len(rows) // SAMPLE + 1]
+
+
+def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_Group]:
+    """Groups lines by shape, and judges each shape by its first line, rare ones first."""
+    if not len(lines):
+        return
+    from tracekit.formats.leftovers import mask
+
+    shapes = mask(texts)
+    order = np.argsort(shapes.codes, kind="stable")
+    for rows in sorted(np.split(order, np.flatnonzero(np.diff(shapes.codes[order])) + 1), key=len):
+        shape, example = shapes.labels[shapes.codes[rows[0]]], texts[int(rows[0])].as_py().rstrip("\r\n")
+        yield _Group(shape, judge.fields(example, shape) if judge else (), lines[rows], example)
+
+
+def count_records(rejects: Rejects, reader: str, total: int, used: int, ignored: int = 0) -> Account:
+    """Returns the account of a file whose records have no lines of their own. Each reason to skip one is a shape.
+
+    total: the number of records, counted apart from the reader.
+    """
+    skipped, shapes = rejects.result(), []
+    for reason, number in rejects.whole.items():
+        first = next((entry for entry in skipped.first if entry.reason == reason), None)
+        example = f"{reason}: {first.text}" if first and first.text else reason
+        fields = () if _is_harmless(reason) else (ANY_FIELD,)
+        shapes.append(Shape(shorten(example), first.place if first else rejects.source, number, fields))
+    explained = used + ignored + sum(rejects.whole.values())
+    if total > explained:
+        shapes.append(Shape("records that the reader did not reach", rejects.source, total - explained, (ANY_FIELD,)))
+    shapes.sort(key=lambda shape: shape.count)
+    return Account(rejects.source, reader, "record", max(total, explained), used, ignored, tuple(shapes))

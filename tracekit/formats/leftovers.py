@@ -1,0 +1,220 @@
+"""Groups the lines that a reader did not understand into shapes, and decides what each shape could have recorded.
+
+A line may matter if it looks like a damaged or unusual form of a line that was used, or if it has the words of an event
+(the ``signs`` in ``words.toml``). Stack traces, banners and chatter have neither.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Sequence
+from difflib import get_close_matches
+from functools import cache
+from os.path import commonprefix
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.immutable import immutable_value
+from tracekit.formats.text import Clues
+from tracekit.formats.values import Values
+from tracekit.formats.words import WORDS, split_words, word_list
+from tracekit.trace.guesses import ANY_FIELD
+
+VARIABLE = r"[A-Za-z0-9]*[0-9][A-Za-z0-9]*(?:[.:,+/-][A-Za-z0-9]*[0-9][A-Za-z0-9]*)*"
+"""Matches a number, a time, an address, or a name with a digit. A shape has ``#`` in its place."""
+MAX_LINE = 2000
+"""Only this many characters of a line are examined."""
+MAX_MODELS, MAX_CLOSE_LOOKS = 300, 100
+"""The limits on shapes of used lines to compare with, and on shapes that are compared letter by letter."""
+SHARED_WORDS, SHARED_LETTERS = 0.6, 0.8
+"""A line resembles a used one if it has this share of its words, or of its letters in order."""
+
+_QUALIFIED = r"[\w$<>#-]*(?:(?:[./\\]|::)[A-Za-z_$<][\w$<>#-]*)+"
+"""Matches the name of a class, a function or a file. Its words say nothing about the line."""
+_DATE = r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun|utc|gmt|[ap]m)"
+_PREFIX = re.compile(
+    rf"(?i)(?:[\s#|:,/+-]|\[[^\]=]*\]|(?:{'|'.join(word_list('levels'))}|{_DATE})\b(?!=)|{_QUALIFIED})*+"
+)
+"""Matches what a logging library writes before the message."""
+_STACK_TRACE = re.compile(
+    r'\s+(?:at \S|File "|from \S+:\d|\.\.\. \d+ |/\S+:\d|\d+: |[\^~]+$)|\s*(?:Traceback \(|Caused by|Suppressed: '
+    r"|goroutine \d|created by |During handling |Exception in |[\w.$]*(?:Exception|Error)(?::|$)|[\w./*()-]+\(.*\)$)"
+)
+_SOURCE_CODE = re.compile(r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))")
+_GARBAGE = re.compile(r"[\x00-\x08\x0e-\x1a\x1c-\x1f\ufffd]")
+_JSON_KEY = re.compile(r'"[^"]*"\s*:')
+
+
+def mask(texts: pa.Array) -> Values:
+    """Returns each string's shape. O(bytes). Strings that differ only in digits are masked once."""
+    alike = Values.of_texts(_with_zeros(texts))
+    masked = pc.replace_substring_regex(pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), VARIABLE, "#")
+    shapes = Values.of_texts(pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " ")))
+    return shapes.take(alike.codes)
+
+
+def _with_zeros(texts: pa.Array) -> pa.Array:
+    """Replaces every digit by 0."""
+    texts = pa.concat_arrays([texts.cast(pa.large_string()).fill_null("")])
+    _, offsets, data = texts.buffers()
+    zeros = (data.to_pybytes() if data else b"").translate(bytes.maketrans(b"123456789", b"0" * 9))
+    return pa.LargeStringArray.from_buffers(len(texts), offsets, pa.py_buffer(zeros))
+
+
+def dismissal(shape: str) -> str:
+    """Returns the mapping line that declares a shape harmless."""
+    if "'" not in shape and shape.isprintable():
+        return f"harmless.'{shape}' = true"
+    escaped = "".join(f"\\{c}" if c in '"\\' else c if c.isprintable() else f"\\U{ord(c):08x}" for c in shape)
+    return f'harmless."{escaped}" = true'
+
+
+def is_dismissed(shape: str, dismissed: Sequence[str]) -> bool:
+    """Whether a shape is one of those that a mapping declares harmless. There, ``...`` stands for any text."""
+    return shape in dismissed or any(_fits(shape, _parts(text)) for text in dismissed)
+
+
+@cache
+def _parts(text: str) -> list[str]:
+    return [part.strip() for part in mask(pa.array([text])).labels[0].split("...")]
+
+
+def _fits(shape: str, parts: list[str]) -> bool:
+    if len(parts) == 1:
+        return shape == parts[0]
+    position = len(parts[0])
+    for part in parts[1:-1]:
+        if (start := shape.find(part, position)) < 0:
+            return False
+        position = start + len(part)
+    return shape.startswith(parts[0]) and shape[position:].endswith(parts[-1])
+
+
+class Judge:
+    """Decides what lines could have recorded.
+
+    Parameters
+    ----------
+    models: some lines that were used.
+    keys: some of the keys that the run's operations name.
+    """
+
+    def __init__(self, clues: Clues, models: pa.Array, keys: Collection[str] = ()) -> None:
+        self.clues = clues
+        shapes = mask(models)
+        first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
+        self.lines = "".join(f"\n{_plain(text)}" for text in models.take(first).to_pylist())
+        whole = [shapes.labels[code] for code in shapes.codes[first]]
+        shared = commonprefix(whole)  # noqa: RUF071
+        self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
+        self.messages = list(dict.fromkeys(map(self._message, whole)))
+        self.vocabularies = {words for message in self.messages if (words := _vocabulary(message))}
+        self.keys = {key for key in mask(pa.array(list(keys), pa.string())).labels if re.search(r"[^\W\d]", key)}
+        self.close_looks = 0
+
+    def fields(self, line: str, shape: str) -> tuple[str, ...]:
+        """Returns what a line could have recorded, which is nothing if it is harmless."""
+        clues, line = self.clues, line[:MAX_LINE]
+        if clues.harmless and re.search(clues.harmless, line):
+            return ()
+        if (clues.suspect and re.search(clues.suspect, line)) or _GARBAGE.search(line) or self._is_part(line, shape):
+            return (ANY_FIELD,)
+        if _STACK_TRACE.match(line) and self._message(shape) not in self.messages:
+            return ()
+        if self._resembles(self._message(shape)):
+            return (ANY_FIELD,)
+        return self._by_words(shape) if clues.by_words and not _SOURCE_CODE.match(line) else ()
+
+    def _message(self, shape: str) -> str:
+        """Returns a shape without its time, level and logger."""
+        shape = shape.removeprefix(self.logger)
+        return shape[_PREFIX.match(shape).end() :]  # type: ignore[union-attr]  # it matches nothing as well
+
+    def _is_part(self, line: str, shape: str) -> bool:
+        """Whether a line is the start or another part of a used line, or has a whole one inside."""
+        plain = _plain(line)
+        if f"\n{plain}" in self.lines and re.search(r"\w", plain):
+            return True
+        if plain in self.lines and len(re.findall(r"#|[^\W\d]+", shape)) > 1:
+            return True
+        return any(len(model) > 5 and model in plain for model in self.lines.split("\n"))
+
+    def _resembles(self, message: str) -> bool:
+        words = _vocabulary(message)
+        for model in self.vocabularies:
+            shared = len(words & model)
+            if shared >= SHARED_WORDS * len(model) and 3 * shared >= len(words):
+                return True
+        self.close_looks += 1
+        if self.close_looks > MAX_CLOSE_LOOKS or not message:
+            return False
+        return bool(get_close_matches(message[:200], [m[:200] for m in self.messages], 1, SHARED_LETTERS))
+
+    def _by_words(self, shape: str) -> tuple[str, ...]:
+        text = re.sub(r"\[[^\]=]*[^\]=A-Za-z][^\]=]*\]", " ", shape.removesuffix(message := self._message(shape)))
+        text = _JSON_KEY.sub(" ", f"{text} {message}".removeprefix(self.logger))
+        tokens = re.findall(r"""[^\s=,;()\[\]{}"']+""", text)
+        known_key = any(token.rstrip(".:") in self.keys or token.rpartition("/")[2] in self.keys for token in tokens)
+        parts = re.findall(r"[A-Za-z]+|#|[-=]>|=", re.sub(_QUALIFIED, " ", text))
+        words = [word for part in parts for word in split_words(part) or [part]]
+        sentence = " ".join(["", *words, *["KEY"] * known_key, ""])
+        return tuple(dict.fromkeys(field for sign in _signs() if sign.is_in(sentence) for field in sign.fields))
+
+
+def _plain(line: str) -> str:
+    return re.sub(r"\d+", "0", " ".join(line[:MAX_LINE].split()))
+
+
+def _vocabulary(message: str) -> frozenset[str]:
+    return frozenset(split_words(message))
+
+
+@immutable_value
+class Sign:
+    """Words that show an event. A line must have one of `says` and one of `also`, and none of `unless`."""
+
+    fields: tuple[str, ...]
+    says: re.Pattern[str]
+    also: re.Pattern[str] | None
+    unless: re.Pattern[str] | None
+
+    def is_in(self, sentence: str) -> bool:
+        """Whether a line has this sign, given its words with a space on both sides of each."""
+        if not self.says.search(sentence) or (self.also and not self.also.search(sentence)):
+            return False
+        return not (self.unless and self.unless.search(sentence))
+
+
+def fields_with_signs() -> list[str]:
+    """Returns the fields that a line's words can point to."""
+    return list(dict.fromkeys(field for sign in _signs() for field in sign.fields))
+
+
+@cache
+def _signs() -> list[Sign]:
+    return [
+        Sign(
+            tuple(sign["fields"].split()), _any_of(sign["says"]),
+            *(_any_of(sign[name]) if name in sign else None for name in ("also", "unless")),
+        )
+        for sign in WORDS["signs"]
+    ]  # fmt: skip
+
+
+def _any_of(words: str) -> re.Pattern[str]:
+    return re.compile(f" (?:{'|'.join(_expand(words))}) ".replace("_", " "))
+
+
+def _expand(words: str) -> list[str]:
+    """Splits a list of words, in which ``@calls`` stands for a whole table and ``@kinds.send`` for one of its lines."""
+    expanded: list[str] = []
+    for word in words.split():
+        table, _, entry = word.removeprefix("@").partition(".")
+        if not word.startswith("@"):
+            expanded.append(word)
+        else:
+            lines = [WORDS[table][entry]] if entry else WORDS[table].values()
+            expanded += [some for line in lines for some in line.split() if len(some) > 2]
+    return expanded

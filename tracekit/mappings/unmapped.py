@@ -1,0 +1,159 @@
+"""Accounts for the rows of a mapped log: which became events, and which the mapping did not understand."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.formats.accounting import Ledger, Messages, sample
+from tracekit.formats.text import Clues
+from tracekit.formats.values import Values
+from tracekit.mappings.events import Events
+from tracekit.mappings.mapping import MappingFile, Source
+from tracekit.mappings.rows import Table
+from tracekit.mappings.templates import MEANING, UNFITTED
+from tracekit.trace.assemble import NO_PROCESS, UNKNOWN_KIND
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.schema import KINDS
+from tracekit.trace.trace import IGNORED
+
+ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
+
+CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "lamport", "vclock")
+"""Apart from the fields of domains, the targets that make a row more than a line with a time and a writer."""
+NO_CALL = "the row names no operation (f)"
+BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'
+
+
+def clues_of(mapping: MappingFile) -> Clues:
+    """Returns how to judge the lines that a mapping does not understand."""
+    suspect = BROKEN_JSON if mapping.layout.kind == "jsonl" else ""
+    return Clues(suspect=suspect, by_words=True, dismissed=mapping.harmless)
+
+
+def only_calls(
+    columns: dict[str, Values], table: Table, to_events: Callable[[dict[str, Values], Table], Events]
+) -> Events:
+    """Makes events of the rows that name an operation, and leaves out the others."""
+    is_call = columns["f"].present
+    if is_call.all() or not is_call.any():
+        return to_events(columns, table)
+    rows = np.flatnonzero(is_call)
+    events = to_events({name: values.only(is_call).take(rows) for name, values in columns.items()}, table.take(rows))
+    return replace(events, rows=rows[events.rows])
+
+
+def keep_understood(events: Events, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources) -> Events:
+    """Returns the events that belong in the trace, and enters every row in the ledger. O(rows)."""
+    columns, size = events.columns, len(table)
+    named = columns["process"].present & ~columns["process"].among(("",))
+    valid = named & columns["kind"].among(KINDS)
+    content = valid & _has_content(columns)
+    unfitted = table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
+    has_event, has_content = _rows_with(events.rows[valid], size), _rows_with(events.rows[content], size)
+    if any(source.target == "transaction" for source in mapping.operation):
+        has_event |= apply(table, [source for source in mapping.operation if source.target == "f"])["f"].present
+        has_content |= has_event
+    blank = has_event & unfitted & ~has_content  # such an event says only that its process wrote something
+    ledger.use(table.lines[has_event & ~blank])
+    _judge(blank, table, mapping, ledger, None)
+    if not has_event.all():
+        reasons = np.full(size, 2 if mapping.operation else 1)
+        reasons[events.rows[~named]] = 0
+        _enter_unused(np.flatnonzero(~has_event), reasons, table, mapping, ledger, apply)
+    if has_content.any():
+        _enter_vague(has_event & ~blank & (unfitted | ~has_content), events, table, mapping, ledger)
+    if valid.all():
+        return events
+    rows = np.flatnonzero(valid)
+    columns = {name: values.only(valid).take(rows) for name, values in columns.items()}
+    return replace(events, rows=events.rows[rows], columns=columns)
+
+
+def _rows_with(rows: Int64, size: int) -> Bool:
+    chosen = np.zeros(size, np.bool_)
+    chosen[rows] = True
+    return chosen
+
+
+def _is_content(target: str) -> bool:
+    return target in CONTENT or "." in target
+
+
+def _has_content(columns: Mapping[str, Values]) -> Bool:
+    """Returns which events say more than that their process wrote a line."""
+    content = ~columns["kind"].among(("internal",))
+    for target, values in columns.items():
+        if content.all():
+            break
+        if _is_content(target):
+            content |= values.present
+        elif target == "name" and values.is_text:
+            ours = numbers_of(pc.match_substring_regex(values.distinct, r"^[a-z_]+\.[a-z_]+$"))
+            content |= np.append(ours, False)[values.codes]
+    return content
+
+
+def _enter_unused(
+    rows: Int64, reasons: Int64, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources
+) -> None:
+    """Enters the rows without an event. One that has a meaning, or a value that a check reads, is unreadable."""
+    part = table.take(rows)
+    unfitted, meaning = (part.columns.get(name, Values.absent(len(rows))).present for name in (UNFITTED, MEANING))
+    fitted = np.any([unfitted, *(part.column(name).present for name in mapping.layout.templates)], axis=0) & ~unfitted
+    own = [source for source in mapping.sources if _is_content(source.target) and _reads_own_value(source)]
+    if not mapping.drafted:  # its author chose these columns, so an unknown word in them is an unknown event
+        verbs = [source for source in mapping.sources if source.target in ("kind", "f") and _reads_own_value(source)]
+        own += [replace(source, values=None) for source in verbs]
+    substantial = np.any([meaning, *(values.present for values in apply(part, own).values())], axis=0)
+    ignored = fitted & ~meaning
+    rest = ~ignored & ~ledger.is_skipped(part.lines)
+    _skip(part, ignored, IGNORED, ledger)
+    for code, reason in enumerate((NO_PROCESS, UNKNOWN_KIND, NO_CALL)):
+        _skip(part, rest & (reasons[rows] == code), reason, ledger)
+    doubtful = rows[~ignored & ~substantial]
+    ledger.doubt(table.lines[doubtful])
+    _judge(_rows_with(doubtful, len(table)), table, mapping, ledger, None)
+
+
+def _reads_own_value(source: Source) -> bool:
+    """Whether a source has a value only in the rows that give one."""
+    return source.constant is None and source.absent is None and source.default is None and not source.carry
+
+
+def _skip(table: Table, chosen: Bool, reason: str, ledger: Ledger) -> None:
+    rows = np.flatnonzero(chosen)
+    ledger.add_many(table.lines[rows].tolist(), reason, lambda k: table.texts[int(rows[k])].as_py().rstrip("\n"))
+
+
+def _enter_vague(vague: Bool, events: Events, table: Table, mapping: MappingFile, ledger: Ledger) -> None:
+    """Enters the rows that gave an event although their message was not understood. They may say more than that."""
+    if not vague.any():
+        return
+    from tracekit.formats.leftovers import fields_with_signs
+
+    columns = events.columns
+    recorded = {name: columns[name].present for name in fields_with_signs() if name in columns}
+    if "name" in columns:  # the name says what happened to a lock, or in a snapshot
+        for name in ("lock.name", "snapshot.id"):
+            ours = [text for text in columns["name"].labels if text.startswith(name.partition(".")[0] + ".")]
+            recorded |= {name: columns["name"].among(ours)} if ours else {}
+    for name, present in recorded.items():
+        if present.any():
+            _judge(vague & ~_rows_with(events.rows[present], len(table)), table, mapping, ledger, (name,))
+
+
+def _judge(chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lacking: Sequence[str] | None) -> None:
+    """Has rows judged by their messages if templates exist for those, and otherwise as a whole."""
+    unfitted = table.columns.get(UNFITTED, Values.absent(len(table)))
+    if len(rows := np.flatnonzero(chosen & unfitted.present)):
+        messages = table.column(list(mapping.layout.templates)[-1])
+        models = messages.take(sample(np.flatnonzero(table.column(MEANING).present & messages.present))).texts()
+        ledger.messages.append(Messages(table.lines[rows], unfitted.take(rows).texts(), models, lacking))
+    if len(rows := np.flatnonzero(chosen & ~unfitted.present)):
+        ledger.messages.append(Messages(table.lines[rows], table.texts.take(rows), pa.array([], pa.string()), lacking))
