@@ -145,7 +145,7 @@ def test_a_check_that_is_interrupted_is_unknown_and_the_rest_is_kept(monkeypatch
 
     real = dict(checks())
     broken = registry.Check("clock.vector", interrupted, applies=lambda e: True)
-    monkeypatch.setattr("tracekit.analysis.checks_about", lambda topics: {**real, "clock.vector": broken})
+    monkeypatch.setattr("tracekit.request.checks_about", lambda topics: {**real, "clock.vector": broken})
     result = analyze(built(CLOCKED))
     verdicts = {c.check: c.verdict for c in result.checks}
     assert verdicts["clock.lamport"] is Verdict.HOLDS

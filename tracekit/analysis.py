@@ -23,7 +23,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
-from tracekit.weighing import weigh
+from tracekit.weighing import guesses_of_run, weigh
 
 Progress = Callable[[str, int, int], None]
 
@@ -226,6 +226,7 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
         yield Statement(Assumed.ORDER, f"{events} the place (process:seq) of another event: taken in file order")
     for phrase in trace.inferred:
         yield phrase if isinstance(phrase, Statement) else Statement(Assumed.READER, phrase)
+    yield from guesses_of_run(execution)
 
 
 def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, ...]:

@@ -25,6 +25,7 @@ Names = str | Sequence[str]
 Duration = str | float | timedelta
 """``"5ms"``, or a number of seconds."""
 Causality = Literal["sessions", "messages", "both"]
+Repeats = Literal["keep", "drop"]
 
 KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="}
 """How errors spell an option of the command line in Python."""
@@ -56,6 +57,7 @@ class Settings(TypedDict, total=False):
     skew: Duration
     budget: Duration
     complete: bool
+    repeats: Repeats
     settle: Duration
     options: Options | None
     command: str
@@ -87,6 +89,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     skew: how far the recorders' clocks may differ: ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
     complete: the source holds the whole run, and no event is missing.
+    repeats: whether equal lines are separate events (``"keep"``) or one line that was shipped twice (``"drop"``).
     settle: how long the run was left idle at its end.
     options: several of these settings as one `Options` value. Keywords override it.
     command: stored in the result, as the command that produced it.
@@ -134,7 +137,7 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
     options = replace(base, **given)
     if not isinstance(source, Execution):
         return Execution(trace_of(source, settings), options)
-    if options == source.options and not settings.complete and settings.settle is None:
+    if options == source.options and not (settings.complete or settings.repeats) and settings.settle is None:
         return source  # with all that the caller has already derived from it
     return Execution(trace_of(source.trace, settings), options)
 
@@ -148,6 +151,9 @@ def settings_of(keywords: Settings) -> RunSettings:
     if causality not in get_args(Causality):
         want = ", ".join(get_args(Causality))
         raise TracekitError("TK320", "unknown kind of causality", at="causality=", found=repr(causality), want=want)
+    if keywords.get("repeats", "keep") not in get_args(Repeats):
+        found = repr(keywords["repeats"])
+        raise TracekitError("TK320", "unknown treatment of equal lines", at="repeats=", found=found, want="keep, drop")
     monitors = keywords.get("monitors") or ()
     return RunSettings(
         check=patterns_of(keywords),
@@ -162,6 +168,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         skew=_seconds(keywords.get("skew", 0), "skew="),
         budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
         complete=keywords.get("complete", False),
+        repeats=keywords.get("repeats"),
         settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
     )
 

@@ -303,6 +303,8 @@ class Result:
     """The strongest consistency models that hold and the weakest that fail, in one line."""
     execution: Execution | None = field(default=None, compare=False)
     """The run, for pictures and queries. `tracekit.analyze` keeps it; sweeps over thousands of runs do not."""
+    notes: tuple[str, ...] = field(default=(), kw_only=True)
+    """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
 
     @property
     def required(self) -> tuple[CheckResult, ...]:
@@ -399,6 +401,7 @@ class Result:
             "rests_on": list(self.rests_on),
             "rests_on_codes": _codes(self.rests_on),
             "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],
+            "notes": list(self.notes),
             "not_checked": list(self.not_checked),
             "broken_assumptions": list(self.broken_assumptions),
             "broken_assumption_codes": _codes(self.broken_assumptions),

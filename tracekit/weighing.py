@@ -14,9 +14,10 @@ from tracekit.base.statements import Statement, Why, has_code
 from tracekit.base.words import count, shorten
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess, guesses_among
-from tracekit.trace.repetitions import without_repetitions
+from tracekit.rules.gaps import Gaps
+from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.near_misses import misspellings
 
 Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
 """Runs the checks that the user asked for, or only those of them that are listed."""
@@ -35,6 +36,8 @@ FAMILIES_READING = {
 OPEN_FAMILIES = ("monitor", "predicate")
 """Their checks are the user's own, and may read anything."""
 
+MAX_EVENTS_TO_TRY = 100_000
+"""A larger run is not checked a second time only to give advice."""
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
 
 
@@ -54,17 +57,42 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     """
     trace = execution.trace
     doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
-    for guess, scope in _guesses(results, trace):
+    for guess, scope in _guesses(results, execution):
         affected = [result for result in results if scope is None or result.check in scope]
         for other in guess.alternatives:
-            if other.can_be_tried:
-                doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
-            else:
+            if not other.can_be_tried:
                 doubts += _possible_reversals(affected, guess, other)
+            elif PASS in other.reverses:
+                doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
+            elif violated := [result for result in affected if result.verdict is Verdict.VIOLATED]:
+                names = {result.check for result in violated}
+                doubts += _reversals(violated, judge(_under(other, execution), names), guess, other)
     weighed = {result.check: result for result in results}
     for doubt in doubts:
         weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
-    return list(weighed.values())
+    return _suggest_complete(list(weighed.values()), execution, judge)
+
+
+def _suggest_complete(results: list[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:
+    """Names ``--complete`` for the required checks that it would settle. It is tried first, so the advice is true."""
+    unknown = [result for result in results if result.required and result.verdict is Verdict.UNKNOWN]
+    names = {result.check for result in unknown if has_code(result.reasons, Why.EVENTS_MISSING) and not result.tried}
+    if not names or len(execution.trace) > MAX_EVENTS_TO_TRY or execution.derive(Gaps).declared_all:
+        return results
+    complete = Execution(execution.trace.declaring(True, None), execution.options)
+    settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
+    step = "--complete, if the files hold every event of the run"
+    return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
+
+
+def guesses_of_run(execution: Execution) -> list[Guess]:
+    """The guesses that all checks rest on: those of the readers, and that near misses of known names mean nothing."""
+    misspelled = execution.derive(_misspellings)
+    return [*guesses_among(execution.trace.inferred), *([misspelled] if misspelled else [])]
+
+
+def _misspellings(execution: Execution) -> Guess | None:
+    return misspellings(execution.trace)
 
 
 def reads(check: str, fields: Collection[str]) -> bool:
@@ -112,7 +140,7 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
             yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
 
 
-def _guesses(results: Sequence[CheckResult], trace: Trace) -> list[tuple[Guess, set[str] | None]]:
+def _guesses(results: Sequence[CheckResult], execution: Execution) -> list[tuple[Guess, set[str] | None]]:
     """Each guess that has alternatives, with the checks that rest on it. None stands for all checks."""
     of_checks: dict[Guess, set[str]] = {}
     for result in results:
@@ -120,11 +148,11 @@ def _guesses(results: Sequence[CheckResult], trace: Trace) -> list[tuple[Guess, 
         for guess in guesses_among(result.rests_on):
             if guess.alternatives and result.verdict in DECIDED:
                 of_checks.setdefault(guess, set()).update({result.check}, dependents)
-    return [*((guess, None) for guess in guesses_among(trace.inferred) if guess.alternatives), *of_checks.items()]
+    return [*((guess, None) for guess in guesses_of_run(execution) if guess.alternatives), *of_checks.items()]
 
 
 def _under(reading: Alternative, execution: Execution) -> Execution:
-    trace = without_repetitions(reading.reread()) if reading.reread else execution.trace
+    trace = reading.reread() if reading.reread else execution.trace
     return Execution(trace, replace(execution.options, **reading.options))
 
 
@@ -137,7 +165,8 @@ def _reversals(
         first, second = (by_name.get(name, CheckResult(check=name, applicable=False)) for by_name in (firsts, seconds))
         if first.verdict is Verdict.NOT_APPLICABLE and second.required:
             first = replace(first, required=True)
-        if _is_reversed(first, second):
+        at_stake = VIOLATION if first.verdict is Verdict.VIOLATED else PASS
+        if at_stake in other.reverses and _is_reversed(first, second):
             outcome = {Verdict.HOLDS: "it holds", Verdict.VIOLATED: "it is violated"}.get(second.verdict, "it is open")
             finding = f": {second.violations[0].summary}" if second.violations else "."
             yield _ambiguity(first, guess, other, outcome + finding)
@@ -150,7 +179,7 @@ def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
     if second.verdict is Verdict.VIOLATED:
         return first.verdict is not Verdict.UNKNOWN
     examined_nothing = not second.reasons or has_code(second.reasons, Why.NOTHING_EXAMINED)
-    return first.verdict is Verdict.HOLDS and not examined_nothing
+    return first.verdict is not Verdict.UNKNOWN and not examined_nothing
 
 
 def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -139,6 +139,11 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     "different processes, and mention each other or are read with your mapping.",
 )
 @click.option("--complete", is_flag=True, help="The files hold the whole run: no event is missing.")
+@click.option(
+    "--repeats",
+    type=click.Choice(["keep", "drop"]),
+    help="Whether equal lines are separate events, or one line that was shipped twice.",
+)
 @click.option("--settle", type=Seconds(), help="How long the run was left idle at its end: 5s.")
 @click.option("--baseline", type=click.Path(dir_okay=False), help="Accept the known violations in this file.")
 @click.option("--update-baseline", is_flag=True, help="Add all violations to the baseline; remove those that are gone.")
@@ -183,7 +188,8 @@ def command(
     avoid_pandas_import()
     inputs = read_runs(sources, config, read_with_progress)
     runs = inputs.runs
-    for note in inputs.notes:
+    unmatched = config.unmatched(sources.paths)
+    for note in (*inputs.notes, *(f"note: {note}" for note in unmatched)):
         _warn(clean(note))
     if alone := unjoined_logs(runs, config):
         _warn(f"note: {len(alone)} logs of one process each are checked apart. If they are one run, add --join")
@@ -197,6 +203,7 @@ def command(
             inputs.errors[paths[0]] = error
             _warn(str(error))
             continue
+        result = replace(result, notes=(*_skipped_beside(paths, inputs.skipped), *unmatched))
         run = CheckedRun(result, paths)
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         pages += [(result, execution)] if report else []
@@ -222,6 +229,12 @@ def command(
     if checked:
         _log(summarize(outcome, style, verbose, width(), reported), shown)
     return outcome.exit_code
+
+
+def _skipped_beside(paths: Sequence[str], skipped: Mapping[str, str]) -> list[str]:
+    """A note for each skipped file in or below the folders of a run's files, since it may belong to that run."""
+    folders = {Path(path).parent for path in paths}
+    return [f"{path} is skipped: {why}" for path, why in skipped.items() if not folders.isdisjoint(Path(path).parents)]
 
 
 @contextmanager

@@ -15,9 +15,9 @@ from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.nesting import parse_shallow
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.usercode import names_file
-from tracekit.base.words import parse_duration
+from tracekit.base.words import listed, parse_duration
 from tracekit.errors import TracekitError, nearest
-from tracekit.inputs.paths import matches, relative
+from tracekit.inputs.paths import matches, matches_a_file, relative
 from tracekit.inputs.reading import validate_format
 from tracekit.inputs.settings import Settings, overlay
 from tracekit.trace.run import Run
@@ -26,7 +26,8 @@ REQUIREMENTS = ("check", "never", "inevitable", "monitor")
 LISTS = (*REQUIREMENTS, "from")
 FLAGS = ("all", "complete", "join")
 DURATIONS = ("budget", "settle", "skew")
-KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "model")
+KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "model", "repeats")
+CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
 ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
 CHANNELS = ("fifo", "reliable")
 BOUNDS = ("delay_ns", "drift_ppm", "gst_ns", "settle_ns", "skew_ns", "staleness_ns", "staleness_versions")
@@ -59,6 +60,16 @@ class Config:
         written = self._merge(files, lambda section: section.written)
         used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
+
+    def unmatched(self, files: Sequence[str]) -> list[str]:
+        """A note for each path of an override that matches neither one of these files nor any other."""
+        root = self.path.parent
+        patterns = (pattern for section in self.sections[1:] for pattern in section.paths)
+        return [
+            f'{self.path}: the path "{pattern}" in [[overrides]] matches no file'
+            for pattern in patterns
+            if not any(matches(file, [pattern], root) for file in files) and not matches_a_file(pattern, root)
+        ]
 
     def join_section(self, file: str) -> Section | None:
         """The section that says whether this file is joined with others, unless the command line does."""
@@ -172,8 +183,8 @@ class _Parser:
                 return parse_duration(str(value))
             except ValueError:
                 raise self.wrong_value(key, 'a duration with its unit: "5ms", "60s", "10m"') from None
-        if key == "causality" and value not in ("sessions", "messages", "both"):
-            raise self.wrong_value(key, '"sessions", "messages" or "both"')
+        if key in CHOICES and value not in CHOICES[key]:
+            raise self.wrong_value(key, listed([f'"{choice}"' for choice in CHOICES[key]], "or"))
         text = self.text(key, value)
         return self.code(key, text) if key == "model" and names_file(text) else text
 

@@ -120,6 +120,11 @@ def matches(path: str, patterns: Sequence[str], root: Path) -> bool:
     return any(_begins_with(parts, _parts(here, folder, pattern, folder)) for pattern in patterns)
 
 
+def matches_a_file(pattern: str, root: Path) -> bool:
+    """Whether anything that exists matches a glob relative to `root`."""
+    return any(glob.iglob(pattern, root_dir=root, recursive=True))  # noqa: PTH207 (Path.glob takes no absolute pattern)
+
+
 @cache
 def _parts(here: str, start: str, path: str, root: str) -> tuple[str, ...]:
     """The parts of `path`, made relative to `root` instead of `start`. Both folders are relative to `here`."""

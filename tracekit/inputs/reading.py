@@ -102,7 +102,7 @@ def read_traces(
     except OSError as error:
         raise TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror)) from None
     if (format in (None, INFER) and head.startswith(MAGIC)) or format == NATIVE:
-        return [read_parquet(path, progress=progress)]
+        return [without_repetitions(read_parquet(path, progress=progress))]
     if format and format.endswith(".toml"):
         from tracekit.mappings.mapped import read_mapped
 

@@ -14,6 +14,7 @@ from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
 from tracekit.registry import monitor_checks, select_checks
 from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.repetitions import declare_repeats
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
@@ -44,6 +45,7 @@ class Settings:
     complete: bool = False
     settle: float | None = None
     assume: Mapping[str, Any] = field(default_factory=dict)
+    repeats: str | None = None
 
     @property
     def options(self) -> Options:
@@ -82,6 +84,7 @@ class Settings:
 
     def declare(self, trace: Trace, complete: bool) -> Trace:
         """The trace of a run, with what the user declares about it. complete: all its logs are declared complete."""
+        trace = declare_repeats(trace, self.repeats) if self.repeats else trace
         trace = trace.declaring(complete, self.settle)
         return in_every_reading(self._assume, trace) if self.assume else trace
 

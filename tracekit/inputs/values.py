@@ -16,6 +16,7 @@ from tracekit.inputs.runs import read_run
 from tracekit.inputs.settings import Settings
 from tracekit.results import Result
 from tracekit.trace.parquet import from_table
+from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
@@ -48,7 +49,7 @@ def _logs_of(source: Source) -> list[str | Trace]:
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
-        return [_read_table(source)]
+        return [without_repetitions(_read_table(source))]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes | Result):
         want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
         raise TracekitError("TK320", "this is no recorded run", found=type(source).__name__, want=want)

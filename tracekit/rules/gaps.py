@@ -61,6 +61,7 @@ class Gaps:
     late_starts, early_ends: processes whose first or last events are declared missing, in the order of declaration.
     declared_starts, declared_ends: processes whose first or last events are declared recorded.
     declared_whole: processes of which both are declared recorded.
+    declared_all: processes that are declared to leave out no sort of event, as ``--complete`` does.
     partial: processes that start late or end early.
     """
 
@@ -73,6 +74,7 @@ class Gaps:
         self.declared_starts = frozenset(name for name, ends in coverage.items() if ends.get("start"))
         self.declared_ends = frozenset(name for name, ends in coverage.items() if ends.get("end"))
         self.declared_whole = self.declared_starts & self.declared_ends
+        self.declared_all = frozenset(name for name, ends in coverage.items() if ends.get("all"))
         self.partial = self.trace.run.partial
 
     # Skipped rows
@@ -189,6 +191,37 @@ class Gaps:
         rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
         rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
         return _missing(f"the send of what {trace.event(int(rows[0]))} received is not recorded") if len(rows) else None
+
+    @cached_property
+    def lost_line(self) -> Statement | None:
+        """Describes a send that is missing from the middle of a log. Whatever lost that line may have lost others.
+
+        The sender is not declared whole, and its earlier and later messages of that name do have their sends.
+        """
+        trace, messages = self.trace, self.execution.messages
+        peer, names = trace.get("peer"), trace.get("name")
+        if peer is None or not len(messages.orphans):
+            return None
+        sender, position = trace.process_codes(peer).astype(np.int64), self.execution.program_order.index
+        channel = _pair_codes(sender, trace.process.astype(np.int64))
+        matched = np.flatnonzero(messages.send_of >= 0)
+        name = np.zeros(len(trace), np.int64) if names is None else names.values.astype(np.int64)
+        orphans = messages.orphans[~isin(sender[messages.orphans], [*map(trace.process_code, self.declared_whole)])]
+        orphans = orphans[isin(_pair_codes(sender, name)[orphans], _pair_codes(sender, name)[matched])]
+        channels, of = np.unique(channel[np.append(orphans, matched)], return_inverse=True)
+        first, last = np.full(len(channels), len(trace)), np.full(len(channels), -1)
+        np.minimum.at(first, of[len(orphans) :], position[matched])
+        np.maximum.at(last, of[len(orphans) :], position[matched])
+        own = of[: len(orphans)]
+        lost = orphans[(first[own] < position[orphans]) & (position[orphans] < last[own])]
+        if not len(lost):
+            return None
+        return _missing(f"lines are missing, such as the send of what {trace.event(int(lost[0]))} received")
+
+    @property
+    def could_hide_a_line(self) -> bool:
+        """Whether a line could be missing unnoticed, because the events are neither numbered nor declared whole."""
+        return not self.trace.numbered and not self.declared_whole >= set(self.trace.processes) - {NEMESIS}
 
 
 class DeclaredWhole:
@@ -331,8 +364,12 @@ class AssumedWhole:
         return isin(np.arange(len(timeline.names)), sender[records_others])
 
     def records(self, events: Bool) -> Bool:
-        """Processes that are assumed whole and have one of these events, which shows that they record that sort."""
-        return self.processes & self.timeline.shows(events)
+        """Processes that are assumed whole and have one of these events, which shows that they record that sort.
+
+        A process that is declared to leave out nothing counts if any process has one.
+        """
+        declared = _among(self.timeline.names, self.gaps.declared_all) & bool(events.any())
+        return self.processes & (self.timeline.shows(events) | declared)
 
     def records_receipts(self, message: str, response: str = "") -> Bool:
         """Processes that appear to record every receipt of messages with this name."""

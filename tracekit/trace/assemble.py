@@ -96,6 +96,7 @@ def assemble(
         path=path,
         inferred=inferred,
         kept=good,
+        numbered=isinstance(seq, Column),
     )
 
 

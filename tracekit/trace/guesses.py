@@ -34,8 +34,8 @@ class Alternative:
     declare: the option or mapping line that chooses it.
     reread: returns the log as this reading has it.
     options: the fields of `Options` that this reading sets.
-    reverses, fields: for a reading that cannot be tried, the verdicts that it may reverse and the fields that it
-        changes. Only checks that read one of the fields are affected.
+    reverses: the verdicts that it may reverse.
+    fields: for a reading that cannot be tried, the fields that it changes. Only checks that read one are affected.
     """
 
     reading: str
@@ -119,9 +119,11 @@ def guesses_among(statements: Iterable[str]) -> list[Guess]:
 def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:
     """Changes a trace, and arranges the same change for each of its other readings."""
     changed = change(trace)
+    if not any(guess.alternatives for guess in guesses_among(trace.inferred)):
+        return changed
     inferred = tuple(
         phrase.with_alternatives(other.then(change) for other in phrase.alternatives)
-        if isinstance(phrase, Guess)
+        if isinstance(phrase, Guess) and phrase in trace.inferred
         else phrase
         for phrase in changed.inferred
     )

@@ -1,4 +1,9 @@
-"""Removes duplicate events, which appear when a log shipper delivers lines again."""
+"""Equal lines, which appear when a log shipper delivers a line again.
+
+Equal lines are one line shipped twice if they share a recorded `seq` or `index`, or if they are adjacent in their
+process and carry a time finer than a millisecond. Other equal lines may be two events. Both are kept, with a guess that
+makes UNKNOWN any violation that rests only on the repeat.
+"""
 
 from __future__ import annotations
 
@@ -6,36 +11,170 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import difference, order_by
+from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
+from tracekit.base.statements import Assumed, facts_of
 from tracekit.base.words import count
 from tracekit.trace.assemble import file_order
+from tracekit.trace.columns import Column
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among, in_every_reading
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+
+MILLISECOND = 10**6
+Pairs = tuple[Int64, Int64]
+"""Rows, each with a later row that may repeat it."""
 
 
 def without_repetitions(trace: Trace) -> Trace:
-    """Returns the trace with each event once. O(n) if `index` increases, and O(n log n) otherwise.
+    """Returns the trace without the lines that were evidently shipped twice. O(n), unless times go back."""
+    return in_every_reading(_without_repetitions, trace)
 
-    Two rows are the same event if everything that they record is equal, including their `index`, or else their `seq`.
-    """
-    index = trace.get("index")
-    whole = index is not None and index.texts is None and bool(index.present.all())
-    place = index.values if index is not None and whole else trace.seq
-    if len(place) < 2 or (whole and bool((np.diff(place) > 0).all())):
+
+def _without_repetitions(trace: Trace) -> Trace:
+    if len(trace) < 2:
         return trace
-    order = order_by(trace.process, place)
-    same = (np.diff(place[order]) == 0) & (np.diff(trace.process[order]) == 0)
-    again = [row for first, row in zip(order[:-1][same], order[1:][same], strict=True) if _same(trace, first, row)]
-    if not again:
+    if (place := _recorded_place(trace)) is not None:
+        return _without(trace, _equal(trace, _sharing(trace, place))[1])
+    if trace.run.repeats == "keep":
         return trace
-    kept = trace.select(difference(np.arange(len(trace)), again))
-    counted = np.array_equal(trace.seq, file_order(trace.process, len(trace.processes)))
-    return replace(
-        kept,
-        seq=file_order(kept.process, len(kept.processes)) if counted else kept.seq,  # leave no gap
-        inferred=(*kept.inferred, f"{count(len(again), 'line')} repeated word for word, counted once"),
+    order = order_by(trace.process)
+    pairs = _equal(trace, (order[:-1], order[1:]))
+    again, certain = pairs[1], np.zeros(len(pairs[1]), np.bool_)
+    if (time := _times(trace)) is not None:
+        again, adjacent = _with_distant_repeats(trace, order, time, pairs)
+        certain = adjacent & _has_fine_clock(trace, time, again)
+    if trace.run.repeats == "drop" or certain.all():
+        return _without(trace, again)
+    kept = _without(trace, again[certain])
+    return replace(kept, inferred=(*kept.inferred, _guess(trace, again, again[~certain])))
+
+
+def declare_repeats(trace: Trace, repeats: str) -> Trace:
+    """Settles the guess about equal lines as the user says: ``keep`` or ``drop``."""
+    guess = next((guess for guess in guesses_among(trace.inferred) if guess.facts.get("about") == "repeats"), None)
+    if guess is None:
+        return trace
+    if repeats == "drop" and (reread := guess.alternatives[0].reread):
+        return reread()
+    return replace(trace, inferred=tuple(phrase for phrase in trace.inferred if phrase != guess))
+
+
+def _guess(trace: Trace, again: Int64, doubtful: Int64) -> Guess:
+    # The sentence is the same for every log, so that joined logs share one guess.
+    row = int(doubtful[0])
+    once = Alternative(
+        "such lines were shipped twice",
+        f"{trace.source(row) or trace.event(row)} repeats an earlier line word for word",
+        "--repeats drop",
+        lambda: _without(trace, again),
+        reverses=(VIOLATION,),
+    )
+    return Guess(
+        Assumed.READER, "equal lines are separate events", "assumed", "--repeats keep", [once], about="repeats"
     )
 
 
-def _same(trace: Trace, first: int, second: int) -> bool:
-    one, other = ({k: v for k, v in trace.fields(row).items() if k != "line"} for row in (first, second))
-    return one == other and trace.kind[first] == trace.kind[second]
+def _recorded_place(trace: Trace) -> Int64 | None:
+    """The recorded `index` or `seq` of every row, which tells two events apart. None if the log has neither."""
+    index = trace.get("index")
+    if index is not None and index.texts is None and index.present.all() and not _counts_lines(trace):
+        return index.values
+    return trace.seq if trace.numbered and trace.run.repeats != "unknown" else None
+
+
+def _counts_lines(trace: Trace) -> bool:
+    """Whether the reader made up `index` from the order of the lines."""
+    return trace.run.repeats == "unknown" or any(facts_of(phrase).get("about") == "index" for phrase in trace.inferred)
+
+
+def _sharing(trace: Trace, place: Int64) -> Pairs:
+    """The neighbours among the rows of one process that have the same place."""
+    in_order = np.array_equal(place, file_order(trace.process, len(trace.processes))) if place is trace.seq else False
+    if in_order or (place[1:] > place[:-1]).all():
+        return np.empty(0, np.int64), np.empty(0, np.int64)
+    order = order_by(trace.process, place)
+    same = place[order[:-1]] == place[order[1:]]
+    return order[:-1][same], order[1:][same]
+
+
+def _equal(trace: Trace, pairs: Pairs) -> Pairs:
+    """The pairs whose rows come from different lines and record the same. Each column leaves fewer to compare."""
+    first, again = pairs
+    same = (trace.process[first] == trace.process[again]) & (trace.kind[first] == trace.kind[again])
+    same &= trace.kind[first] != Kind.FAULT
+    if (line := trace.get("line")) is not None:
+        same &= (line.values[first] != line.values[again]) | ~line.has(first)
+    for name in sorted(trace.columns.keys() - _made_up(trace), key=lambda name: "time" not in name):
+        first, again = first[same], again[same]
+        column = trace.columns[name]
+        same = ~column.differs(first, again)
+        if column.valid is not None:
+            same &= column.valid[first] == column.valid[again]
+    return first[same], again[same]
+
+
+def _made_up(trace: Trace) -> set[str]:
+    """The columns that a reader numbers itself, so that they differ even between equal lines."""
+    names = {"line", "index"} if _counts_lines(trace) else {"line"}
+    op, line = trace.get("op"), trace.get("line")
+    if op is not None and line is not None and (line.values[1:] == line.values[:-1]).any():
+        names.add("op")  # One line gave both the call and its response.
+    return names
+
+
+def _times(trace: Trace) -> Column | None:
+    return next((column for name in ("time_ns", "true_time_ns") if (column := trace.get(name)) is not None), None)
+
+
+def _has_fine_clock(trace: Trace, time: Column, rows: Int64) -> Bool:
+    """Which of the rows have a time, from a process that records fractions of a millisecond."""
+    if not len(rows):
+        return np.empty(0, np.bool_)
+    fine = trace.process[time.present & (time.values % MILLISECOND != 0)]
+    return time.has(rows) & isin(trace.process[rows], fine)
+
+
+def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs) -> tuple[Int64, Bool]:
+    """Adds the repeats that do not directly follow their original, and says which pairs are on adjacent lines.
+
+    A batch that is shipped again, or a repeated line with a call and its response, shows as a time that goes back.
+    """
+    times, process = time.values[order], trace.process[order]
+    if not ((times[1:] < times[:-1]) & (process[1:] == process[:-1])).any():
+        return pairs[1], np.ones(len(pairs[0]), np.bool_)
+    timed = np.flatnonzero(time.present)
+    by_time = timed[order_by(trace.process[timed], time.values[timed], _fingerprints(trace)[timed])]
+    first, again = _equal(trace, (by_time[:-1], by_time[1:]))
+    new = ~isin(again, pairs[1])
+    first, again = np.append(pairs[0], first[new]), np.append(pairs[1], again[new])
+    before = np.empty(len(trace), np.int64)
+    before[order] = np.roll(order, 1)
+    line = column.values if (column := trace.get("line")) is not None else np.arange(len(trace))
+    between = line[before[again]]
+    adjacent = (between == line[first]) | ((between == line[again]) & isin(before[again], again))
+    return again, adjacent
+
+
+def _fingerprints(trace: Trace) -> Int64:
+    """A number for each row. Equal rows have the same, so sorting by it makes them neighbours."""
+    mixed = trace.kind.astype(np.int64)
+    for name in sorted(trace.columns.keys() - _made_up(trace)):
+        if (column := trace.get(name)) is not None and column.values.dtype.kind != "f":
+            mixed = mixed * 1_000_003 + np.where(column.present, column.values, -1)
+    return mixed >> 1
+
+
+def _without(trace: Trace, again: Int64) -> Trace:
+    """Drops the rows, and leaves no gap in what a reader numbered itself."""
+    if not len(again):
+        return trace
+    kept = trace.select(difference(np.arange(len(trace)), unique(again)))
+    if not trace.numbered or np.array_equal(trace.seq, file_order(trace.process, len(trace.processes))):
+        kept = replace(kept, seq=file_order(kept.process, len(kept.processes)))
+    if _counts_lines(trace) and (index := kept.get("index")) is not None:
+        ranks = np.unique(index.values, return_inverse=True)[1]
+        kept = replace(kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.valid)})
+    line = trace.get("line")
+    lines = len(again) if line is None else len(np.unique(line.values[again]))
+    note = f"{count(lines, 'line')} repeated word for word, counted once"
+    return replace(kept, inferred=(*kept.inferred, note), fragment=trace.fragment)

@@ -30,11 +30,14 @@ class Run:
     model: the sequential specification of the recorded operations, such as ``kv``.
     clocks: by process, the name of its clock domain or ``{"skew_ns": bound}``.
     coverage: by process, ``{"start": bool, "end": bool}``: whether its first and last events were recorded.
+        ``"all": true`` adds that it left out no sort of event that other processes record.
     channels: ``{"reliable": bool, "fifo": bool}``, as far as declared.
     bounds: ``{"delay_ns": int, "skew_ns": int, ...}``, as far as declared.
     quiescent: whether the run was left idle until nothing changed. None means undeclared.
     broken_assumptions: the protocol's assumptions that the recorder knows the run to break.
     other: keys that this version does not know, kept unchanged.
+    repeats: whether equal lines are separate events (``keep``) or one line shipped twice (``drop``). ``unknown`` says
+        that a converter numbered the rows, so their numbers do not tell.
     """
 
     system: str | None = None
@@ -57,6 +60,7 @@ class Run:
     quiescent: bool | None = None
     broken_assumptions: tuple[str, ...] = ()
     other: Mapping[str, Any] = field(default_factory=dict)
+    repeats: str | None = field(default=None, kw_only=True)
 
     @property
     def partial(self) -> frozenset[str]:
@@ -150,6 +154,7 @@ _SHAPES: dict[str, tuple[Any, str]] = {
     "network": _TEXT,
     "command": _TEXT,
     "model": _TEXT,
+    "repeats": (lambda v: v in ("keep", "drop", "unknown"), '"keep" or "drop"'),
     "seed": _INT,
     "n": _INT,
     "f": _INT,

@@ -20,7 +20,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
-from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
@@ -176,6 +176,7 @@ class Trace:
     kept: int64, shape (n,): each event's row in the file, or None if all rows were kept.
     fragment: set if other files may record the same processes during the same period.
     accounts: for each input, what became of its lines.
+    numbered: whether `seq` was recorded, rather than counted by the reader.
     """
 
     processes: tuple[str, ...]
@@ -192,6 +193,7 @@ class Trace:
     kept: NDArray[np.int64] | None = None
     fragment: Fragment | None = None
     accounts: tuple[Account, ...] = field(default=(), kw_only=True)
+    numbered: bool = field(default=True, kw_only=True)
 
     def __post_init__(self) -> None:
         for array in (self.process, self.seq, self.kind):
@@ -253,6 +255,13 @@ class Trace:
             return ""
         with Path(file).open("rb") as stream:
             return hashlib.file_digest(stream, "sha256").hexdigest()
+
+    @property
+    def byzantine(self) -> tuple[str, ...]:
+        """The processes that the run or a ``fault.byzantine`` event declares Byzantine."""
+        culprit = self.get("fault.process")
+        marks = () if culprit is None else np.flatnonzero(self.named("fault.byzantine") & culprit.present).tolist()
+        return tuple(dict.fromkeys((*self.run.byzantine, *(str(culprit.at(row)) for row in marks if culprit))))
 
     def process_code(self, name: str) -> int:
         """Returns a process's index in `processes`, or -1."""
@@ -320,16 +329,20 @@ class Trace:
         )
 
     def window(self, start: int, end: int, column: str = "time_ns") -> Trace:
-        """Returns the events whose `column` is in [start, end). No process's start or end counts as covered."""
+        """Returns the events whose `column` is in [start, end). No process's start or end counts as covered.
+
+        What events outside the window declare stays in force: who is Byzantine, and each process's `DECLARATIONS`.
+        """
         if self.get(column) is None:
             raise KeyError(column)
 
         def cut(trace: Trace) -> Trace:
             values = trace.get(column)
             assert values is not None, "every reading has the same columns of times"
-            part = trace.select(values.present & (values.values >= start) & (values.values < end))
+            inside = values.present & (values.values >= start) & (values.values < end)
             left_out = {name: {"start": False, "end": False} for name in trace.processes}
-            return replace(part, run=replace(trace.run, coverage=left_out))
+            run = replace(trace.run, coverage=left_out, byzantine=trace.byzantine)
+            return replace(_with_declarations(trace, inside).select(inside), run=run)
 
         return in_every_reading(cut, self)
 
@@ -339,7 +352,9 @@ class Trace:
         def declare(trace: Trace) -> Trace:
             run = trace.run
             if complete:
-                run = replace(run, coverage={name: {"start": True, "end": True} for name in trace.processes})
+                run = replace(
+                    run, coverage={name: {"start": True, "end": True, "all": True} for name in trace.processes}
+                )
             if settle_s is not None:
                 run = replace(run, quiescent=True, bounds={**run.bounds, "settle_ns": round(settle_s * 1e9)})
             return replace(trace, run=run, complete=trace.complete or complete)
@@ -372,12 +387,30 @@ class Trace:
         return table
 
 
+DECLARATIONS = ("raft.voters", "raft.voters_outgoing", "paxos.acceptors", "snapshot.outgoing", "snapshot.total")
+"""Fields that a process records once, and that hold until it records them again."""
+
+
+def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
+    """Repeats each process's latest declarations at its first event inside a window."""
+    rows = np.flatnonzero(inside)
+    firsts = rows[np.unique(trace.process[rows], return_index=True)[1]]
+    columns = dict(trace.columns)
+    for name in trace.columns.keys() & DECLARATIONS:
+        declared, source = np.flatnonzero(columns[name].present), np.arange(len(trace))
+        for first in firsts.tolist():
+            earlier = declared[(trace.process[declared] == trace.process[first]) & (declared <= first)]
+            source[first] = earlier[-1] if len(earlier) else first
+        columns[name] = columns[name].take(source)
+    return replace(trace, columns=columns)
+
+
 def metadata_of(trace: Trace) -> dict[str, str]:
     """Returns the metadata that a native file stores with its columns."""
     metadata = {
         "tracekit.version": str(VERSION),
         "tracekit.processes": _json(list(trace.processes[: trace.components])),
-        "tracekit.run": trace.run.to_json(),
+        "tracekit.run": _run_to_store(trace).to_json(),
         "tracekit.complete": "true" if trace.complete else "false",
     }
     if trace.set_aside.count:
@@ -386,6 +419,20 @@ def metadata_of(trace: Trace) -> dict[str, str]:
         ]
         metadata["tracekit.set_aside"] = _json({"counts": dict(trace.set_aside.counts), "first": first})
     return metadata
+
+
+def _run_to_store(trace: Trace) -> Run:
+    """The declarations, with the reader's open guesses as questions. Converting a file must not settle them."""
+    run = trace.run
+    for guess in guesses_among(trace.inferred):
+        if guess.facts.get("about") == "repeats":  # The stored rows still show it.
+            run = replace(run, repeats="unknown")
+            continue
+        for other in guess.alternatives:
+            question = f"{guess.chosen}, but {other.evidence}. To settle it, convert again with {guess.declare}"
+            run = replace(run, unsure=(*run.unsure, question)) if VIOLATION in other.reverses else run
+            run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
+    return run
 
 
 def _json(value: Any) -> str:

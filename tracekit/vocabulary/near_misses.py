@@ -1,0 +1,117 @@
+"""Names that are almost those of the schema or of a domain, such as ``raft_role`` or ``raft.trem``.
+
+No check reads such a column or event, so a misspelling could hide the very violation that the user is looking for.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.statements import Assumed
+from tracekit.base.words import listed
+from tracekit.trace.assemble import fits
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
+from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.schema import FIELD
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import domain_fields, vocabularies
+
+MIN_LETTERS = 5
+"""In a shorter name, one changed letter makes another word."""
+UNREAD = ("process", "kind", "seq", "source", "line")
+"""Columns that every trace has already, or that no check reads."""
+
+
+def near_miss(name: str, known: Collection[str]) -> str | None:
+    """The known name that differs from this one only in case and separators, or in one letter. None if none does."""
+    if name in known:
+        return None
+    letters = _letters(name)
+    same = (other for other in known if _letters(other) == letters)
+    close = (other for other in known if len(other) >= MIN_LETTERS and _one_slip_apart(letters, _letters(other)))
+    return next(same, None) or next(close, None)
+
+
+def _letters(name: str) -> str:
+    return re.sub(r"[\W_]", "", name).lower()
+
+
+def _one_slip_apart(one: str, other: str) -> bool:
+    """Whether one letter is added, left out, replaced, or swapped with its neighbour."""
+    if abs(len(one) - len(other)) > 1:
+        return False
+    at = next((k for k, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other)))
+    a, b = one[at:], other[at:]
+    return a[1:] == b or a == b[1:] or a[1:] == b[1:] or (a[:2] == b[1::-1] and a[2:] == b[2:])
+
+
+def misspellings(trace: Trace) -> Guess | None:
+    """The guess that the trace's near misses mean nothing, with the reading in which they are the known names."""
+    columns, events = _misspelled_columns(trace), _misspelled_events(trace)
+    meant = {**columns, **events}
+    if not meant:
+        return None
+    written, known, several = listed(list(meant)), listed(list(dict.fromkeys(meant.values()))), len(meant) > 1
+    corrected = Alternative(
+        f"{written} {'mean' if several else 'means'} {known}",
+        f"{'they look' if several else 'it looks'} like {known}",
+        f"write {known}, in the log or in its mapping",
+        lambda: _corrected(trace, columns, events),
+    )
+    chosen = f"no check reads {written}"
+    return Guess(
+        Assumed.READER, chosen, "unknown name", f"give {'them' if several else 'it'} another name", [corrected]
+    )
+
+
+def _misspelled_columns(trace: Trace) -> dict[str, str]:
+    """A column that shares a row with the known one is another field, however it is spelled."""
+    strangers = [name for name in trace.columns if name not in FIELD]
+    fields = (
+        {name: field for name, field in (FIELD | domain_fields()).items() if name not in UNREAD} if strangers else {}
+    )
+    meant = {}
+    for name in strangers:
+        known, column = near_miss(name, fields), trace.columns[name]
+        if known is None or not column.present.any() or not fits(column, fields[known].type):
+            continue
+        if known not in trace or not (column.present & trace.columns[known].present).any():
+            meant[name] = known
+    return meant
+
+
+def _misspelled_events(trace: Trace) -> dict[str, str]:
+    names = trace.get("name")
+    if names is None or names.texts is None:
+        return {}
+    known = {event for vocabulary in vocabularies().values() for event in vocabulary.events}
+    of_a_domain = matching(names.texts, rf"(?i)^({'|'.join(vocabularies())})[._-][\w.-]+$")
+    written = (names.text(code) for code in np.flatnonzero(of_a_domain)[: len(known) * 2])
+    return {name: meant for name in written if (meant := near_miss(name, known))}
+
+
+def _corrected(trace: Trace, columns: Mapping[str, str], events: Mapping[str, str]) -> Trace:
+    corrected = dict(trace.columns)
+    for written, known in columns.items():
+        corrected[known] = _merge(corrected.pop(written), corrected.get(known))
+    if events and (names := trace.get("name")) is not None and names.texts is not None:
+        texts = pa.array([events.get(text, text) for text in names.texts.to_pylist()], pa.string())
+        corrected["name"] = from_arrow(texts.take(pa.array(names.values, mask=~names.present)))
+    return replace(trace, columns=corrected)
+
+
+def _merge(column: AnyColumn, other: AnyColumn | None) -> AnyColumn:
+    """The values of two columns that share no row."""
+    if other is None or not other.present.any():
+        return column
+    arrays = [part.to_arrow() for part in (column, other)]
+    if any(isinstance(part, Column) and part.texts is not None for part in (column, other)):
+        arrays = [array.cast(pa.string()) for array in arrays]
+    rows = np.arange(len(column))
+    both = pa.concat_arrays([arrays[0].cast(arrays[1].type), arrays[1]])
+    return from_arrow(both.take(np.where(column.present, rows, rows + len(column))))
