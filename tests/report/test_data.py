@@ -17,10 +17,11 @@ from hypothesis import strategies as st
 from tests.report.runs import Script, figure8, hostile, quiet
 from tests.strategies import examples
 from tracekit.execution import Execution
+from tracekit.report.headline import tally, what_holds
 from tracekit.report.html.axis import in_order
 from tracekit.report.html.bands import faults, phase_changes
 from tracekit.report.html.columns import Columns
-from tracekit.report.html.data import Report, headline
+from tracekit.report.html.data import Report
 from tracekit.report.html.packing import plain, visible
 from tracekit.report.html.page import inert
 from tracekit.report.times import Times
@@ -38,13 +39,22 @@ def result_of(*checks: CheckResult) -> Result:
     return Result(trace, checks, ())
 
 
+def headline(result: Result) -> str:
+    return tally(result.required)
+
+
+def test_a_pass_names_what_holds() -> None:
+    names = ["channel.delivery", "clock.vector", "consistency.causal", "consistency.linearizable", "raft.a", "raft.b"]
+    assert what_holds(names) == "linearizable, 2 Raft rules, message delivery, vector clocks"
+
+
 def test_headline_says_what_decides() -> None:
     wrong = CheckResult(check="a.b", required=True, violations_total=2)
     doubt = CheckResult(check="a.c", required=True, reasons=("why",))
     held = CheckResult(check="a.d", required=True, examined={"x": 1})
     assert headline(result_of(wrong, doubt, held)) == "1 of 3 required checks violated, 1 unknown"
     assert headline(result_of(doubt, held)) == "1 of 2 required checks unknown"
-    assert headline(result_of(held)).startswith("1 required check holds")
+    assert headline(result_of(held)) == "a.d"
     assert "nothing is decided" in headline(result_of(CheckResult(check="a.b", required=True, applicable=False)))
 
 

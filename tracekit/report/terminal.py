@@ -10,6 +10,7 @@ from tracekit.base.words import clean, count, singular, wrapped
 from tracekit.consistency.ladder import RELATED, any_violated, implied
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
+from tracekit.report.headline import tally
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
 from tracekit.trace.trace import SkipKind, skip_kind
@@ -43,7 +44,8 @@ def render(result: Result, style: Style = plain, verbose: bool = False, width: i
 def outline(result: Result) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
     failed = _failed_checks(result)
-    lines = [f"Result {result.verdict.upper()}: {_tally(result.required)}, {count(result.trace.events, 'event')}"]
+    first = f"Result {result.verdict.upper()}: {tally(result.required)}, {count(result.trace.events, 'event')}"
+    lines = [clean(first)]
     lines += [textwrap.shorten(clean(f"{c.check}: {gist(c)}"), WIDTH + 16, placeholder=" ...") for c in failed[:3]]
     lines += [f"and {len(failed) - 3} more"] if len(failed) > 3 else []
     return "<" + "\n  ".join(lines) + ">"
@@ -52,7 +54,7 @@ def outline(result: Result) -> str:
 def headline(result: Result) -> str:
     """The result in one line."""
     failures = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed_checks(result))
-    return next(failures, _tally(result.required))
+    return next(failures, tally(result.required))
 
 
 def gist(check: CheckResult) -> str:
@@ -135,21 +137,8 @@ def _head(result: Result, style: Style, width: int) -> str:
         lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
     verdict = result.verdict
     label = style(str(verdict).upper(), verdict) + " " * (LABEL - len(verdict))
-    return "\n".join([*lines, "", label + _tally(result.required)])
-
-
-def _tally(required: Sequence[CheckResult]) -> str:
-    """``20 required checks hold``, ``1 of 15 required checks violated, 1 unknown``."""
-    verdicts = [c.verdict for c in required if c.verdict is not Verdict.NOT_APPLICABLE]
-    if not verdicts:
-        return "no required check examined anything, so nothing is decided"
-    violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
-    checks = count(len(verdicts), "required check")
-    if not violated and not undecided:
-        return f"{checks} hold{'s' if len(verdicts) == 1 else ''}"
-    if not violated:
-        return f"{undecided} of {checks} unknown"
-    return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
+    first, *more = wrapped(clean(tally(result.required)), width - LABEL)
+    return "\n".join([*lines, "", label + first, *(" " * LABEL + line for line in more)])
 
 
 def extent(checks: Iterable[CheckResult]) -> str:

@@ -14,13 +14,14 @@ import numpy as np
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import code_of, facts_of
-from tracekit.base.words import count
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import checks
+from tracekit.report.accounts import describe_accounts
 from tracekit.report.divergence import Divergence
 from tracekit.report.finding import sentences
+from tracekit.report.headline import tally
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
 from tracekit.report.html.charts import charts
@@ -138,7 +139,12 @@ class Report:
     @cached_property
     def headline(self) -> str:
         """The reason for the verdict, in one line."""
-        return headline(self.result)
+        return tally(self.result.required)
+
+    @property
+    def read(self) -> list[str]:
+        """What became of the input, worded as in the terminal."""
+        return [*describe_accounts(self.result.trace.accounts, verbose=True), *self.result.notes]
 
     @cached_property
     def measured(self) -> list[tuple[str, str]]:
@@ -267,20 +273,3 @@ def _undecided_range(facts: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
     undecided = facts.get("undecided") or [{}]
     first = undecided[0] if isinstance(undecided, list) and isinstance(undecided[0], dict) else {}
     return [(first[end], text) for end, text in (("from", "undecided from here"), ("to", "to here")) if first.get(end)]
-
-
-def headline(result: Result) -> str:
-    """The reason for the verdict, in one line."""
-    verdicts = [c.verdict for c in result.required if c.verdict is not Verdict.NOT_APPLICABLE]
-    violated, undecided, total = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN), len(verdicts)
-    checks = count(total, "required check")
-    if not total:
-        return "no required check examined anything, so nothing is decided"
-    if not violated and not undecided:
-        return f"{checks} hold{'s' if total == 1 else ''}: this recording contains no violation"
-    doubt = f"{undecided} unknown" if undecided else ""
-    return (
-        f"{violated} of {checks} violated" + (f", {doubt}" if doubt else "")
-        if violated
-        else f"{undecided} of {checks} unknown"
-    )

@@ -1,0 +1,58 @@
+"""The line beside the verdict. For a pass it names what holds, because nothing else was shown to."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import groupby
+
+from tracekit.base.words import count
+from tracekit.consistency.ladder import FAMILIES, implied
+from tracekit.results import CheckResult, Verdict
+
+FAMILY_NAMES = {
+    "raft": "Raft", "paxos": "Paxos", "pbft": "PBFT", "zab": "Zab", "dht": "hash table", "smr": "state machine",
+    "atomic-commit": "atomic commit",
+}  # fmt: skip
+CHECK_NAMES = {
+    "clock.lamport": "Lamport clocks", "clock.vector": "vector clocks", "clock.hybrid": "hybrid clocks",
+    "clock.physical": "physical clocks", "channel.delivery": "message delivery", "channel.fifo": "FIFO channels",
+    "snapshot.chandy-lamport": "Chandy-Lamport snapshots", "snapshot.lai-yang": "Lai-Yang snapshots",
+}  # fmt: skip
+BACKGROUND = ("clock", "channel")
+"""Families that nearly every run has. They are named last."""
+
+
+def tally(required: Sequence[CheckResult]) -> str:
+    """``linearizable, 17 Raft rules, vector clocks``, or ``1 of 15 required checks violated, 1 unknown``."""
+    examined = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
+    if not examined:
+        return "no required check examined anything, so nothing is decided"
+    verdicts = [check.verdict for check in examined]
+    violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
+    checks = count(len(examined), "required check")
+    if violated:
+        return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
+    return f"{undecided} of {checks} unknown" if undecided else what_holds([check.check for check in examined])
+
+
+def what_holds(names: Sequence[str]) -> str:
+    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then clocks."""
+    strongest = [name for name in names if not any(name in implied(other) for other in names)]
+
+    def rank(name: str) -> tuple[bool, bool, str]:
+        return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
+
+    phrases = []
+    for family, group in groupby(sorted(strongest, key=rank), key=_family):
+        members = list(group)
+        if family in FAMILIES:
+            phrases += [name.partition(".")[2] for name in members]
+        elif len(members) == 1 or family in BACKGROUND:
+            phrases += [CHECK_NAMES.get(name, name) for name in members]
+        else:
+            phrases.append(f"{len(members)} {FAMILY_NAMES.get(family, family)} rules")
+    return ", ".join(phrases)
+
+
+def _family(name: str) -> str:
+    return name.partition(".")[0]
