@@ -8,6 +8,7 @@
     holds                                                       the expected result
 
 The result is ``holds``, ``unknown``, ``not-applicable``, or a line ``violated: ANOMALY at EVENT`` for each violation.
+``not-applicable`` stands for the UNKNOWN of a check that was asked for and found no case to examine.
 A last line ``assumption broken`` says that the check reports a broken assumption of the protocol.
 
 Options:
@@ -27,6 +28,7 @@ from pathlib import Path
 
 import tracekit
 from tests.examples import recording
+from tracekit.base.statements import facts_of
 
 TESTS = Path(__file__).parent
 
@@ -54,7 +56,8 @@ class Case:
         if not found:
             return "not-applicable"
         lines = [f"violated: {v.anomaly} at {v.events[-1].event}" for v in found[0].violations]
-        lines = lines or [found[0].verdict]
+        had_no_case = any(facts_of(reason).get("asked") for reason in found[0].reasons)
+        lines = lines or ["not-applicable" if had_no_case else found[0].verdict]
         if found[0].broken_assumptions:
             lines.append("assumption broken")
         return "\n".join(lines)

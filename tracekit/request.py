@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence, Set
+from dataclasses import replace
 from fnmatch import fnmatchcase
 
 from tracekit.base.immutable import immutable
@@ -85,15 +86,12 @@ def is_undecidable(name: str, run: Run) -> bool:
 
 def require_examined(request: Request, results: Sequence[CheckResult], execution: Execution) -> list[CheckResult]:
     """Adds an UNKNOWN for whatever is asked for by name and examined nothing. Other checks must not pass for it."""
-    ran = {result.check for result in results}
-    examined = {result.check for result in results if result.verdict is not Verdict.NOT_APPLICABLE}
-    # A rule may find no case of its own, such as a change of members, in a run whose family was examined.
-    families = {_family(name) for name in examined}
-    answered = examined | {name for name in ran if _family(name) in families - set(ladder.FAMILIES)}
+    ran = {result.check: result for result in results}
+    answered = _answered(results)
     wishes = dict(request.patterns)
     if request.expect and request.expected:
         own = {name for name in request.expected if request.expect in (name, name.partition(".")[2])}
-        wishes[min(own & ran or own)] = frozenset(own)
+        wishes[min(own & ran.keys() or own)] = frozenset(own)
     missed = [
         _nothing_examined(name, checks, ran, execution)
         for name, checks in wishes.items()
@@ -101,10 +99,20 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
     ]
     if not request.patterns:
         missed += _unmet_claims(request, ran, execution)
-    return list(({result.check: result for result in (*results, *missed)}).values())
+    return list((ran | {result.check: result for result in missed}).values())
 
 
-def _unmet_claims(request: Request, ran: Set[str], execution: Execution) -> Iterator[CheckResult]:
+def _answered(results: Sequence[CheckResult]) -> set[str]:
+    """The checks that examined or measured something, and the other rules of their protocols.
+
+    A rule may find no case of its own, such as a change of members, in a run whose protocol was examined.
+    """
+    examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or r.remark}
+    protocols = {_family(name) for name in examined}.difference(ladder.FAMILIES)
+    return examined | {result.check for result in results if _family(result.check) in protocols}
+
+
+def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:
     """The claims that name no check, and those whose family has no events. A short run need not test every rule."""
     run = execution.trace.run
     if not run.claims:
@@ -119,8 +127,10 @@ def _unmet_claims(request: Request, ran: Set[str], execution: Execution) -> Iter
             yield _nothing_examined(claim, checks, ran, execution)
 
 
-def _nothing_examined(name: str, checks: Set[str], ran: Set[str], execution: Execution) -> CheckResult:
+def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult], execution: Execution) -> CheckResult:
+    """The UNKNOWN for a name or glob that selects these checks."""
     families = sorted({check.partition(".")[0] for check in checks})
+    of_clients = set(families) <= set(ladder.FAMILIES)
     known = find_check(name) if name in checks else None
     steps: tuple[str, ...] = (f"tracekit explain {name if known else families[0]}",)
     own = known.why_not(execution) if known and known.why_not else ""
@@ -128,13 +138,15 @@ def _nothing_examined(name: str, checks: Set[str], ran: Set[str], execution: Exe
         sentence = own
     elif not checks.isdisjoint(ran):
         sentence = "the run has events of this kind, but nothing in them could have broken the rule"
-    elif set(families) <= set(ladder.FAMILIES) and len(execution.operations):
+    elif of_clients and len(execution.operations):
         sentence = "the run's operations are not of a kind that it examines"
     else:
-        what = "operations" if set(families) <= set(ladder.FAMILIES) else f"{listed(families, 'or')} events"
-        sentence = f"the run has no {what} that it examines"
+        sentence = (
+            f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} that it examines"
+        )
         steps = ("add the logs that have them, with --join", *steps)
-    return CheckResult(check=name, required=True, reasons=(Statement(Why.NOTHING_EXAMINED, sentence),), tried=steps)
+    why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
+    return replace(ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps)
 
 
 def _family(name: str) -> str:

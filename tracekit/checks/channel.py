@@ -111,8 +111,9 @@ def delivery(c: Channels) -> Finding:
     sent = messages.receives[messages.send_of[messages.receives] >= 0]
     rules = [*no_creation(c), *right_ends(c, sent), *same_contents(c, sent), *(perfect_links(c) if reliable else ())]
     facts = _facts(c)
+    examined = {"sent": facts["sent"], "received": facts["received"]} if facts["received"] or reliable else {}
     return together(
-        c, "message", *rules, by_unit={"sent": facts["sent"], "received": facts["received"]}, facts=facts,
+        c, "message", *rules, by_unit=examined, facts=facts,
         remark=_remark(facts), method="message ids" + (", reliable channels declared" if reliable else ""),
     )  # fmt: skip
 

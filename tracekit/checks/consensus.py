@@ -117,8 +117,8 @@ def agreement(c: Consensus) -> Finding:
 
     decided = c.decided
     return one(
-        "value", per=["instance"], of=decided, describe=describe, certain=np.full(len(decided), True),
-        examined=len(decided),
+        "value", per=["instance"], of=decided, among=(c.process[decided.at], "instance"), describe=describe,
+        certain=np.full(len(decided), True), examined=len(decided),
     )  # fmt: skip
 
 

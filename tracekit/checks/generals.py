@@ -118,8 +118,9 @@ def agreement(g: Generals) -> Finding:
         )  # fmt: skip
 
     return one(
-        "order", per=["battle"], of=g.obeyed, describe=describe, certain=np.full(len(g.obeyed), not g.doubt),
-        doubt=g.doubt, examined=len(g.obeyed), broken_assumptions=g.broken_assumptions,
+        "order", per=["battle"], of=g.obeyed, among=(g.process[g.obeyed.at], "battle"), describe=describe,
+        certain=np.full(len(g.obeyed), not g.doubt), doubt=g.doubt, examined=len(g.obeyed),
+        broken_assumptions=g.broken_assumptions,
     )  # fmt: skip
 
 

@@ -221,8 +221,9 @@ def slot_agreement(machines: Machines) -> Finding:
         )
 
     return one(
-        "command", per=["slot"], of=applied, describe=describe, certain=np.full(len(applied), True),
-        examined=len(applied), reasons=machines.without_index("command"),
+        "command", per=["slot"], of=applied, among=(applied.process, "index"), describe=describe,
+        certain=np.full(len(applied), True), examined=len(applied),
+        reasons=machines.without_index("command") or machines.merely_counts("smr.command", "smr.index"),
     )  # fmt: skip
 
 
@@ -248,8 +249,8 @@ def state(machines: Machines) -> Finding:
 
     missing = () if len(states) or not machines.applied.any() else missing_fields(machines.execution, "smr.state")
     return one(
-        "state", per=["slot"], of=states, describe=describe, certain=np.full(len(states), True), examined=len(states),
-        reasons=machines.without_index("state") or missing,
+        "state", per=["slot"], of=states, among=(states.process, "index"), describe=describe,
+        certain=np.full(len(states), True), examined=len(states), reasons=machines.without_index("state") or missing,
     )  # fmt: skip
 
 
@@ -271,12 +272,20 @@ def prefix(machines: Machines) -> Finding:
             f"{name} applied command {index} ({command}) {why}. Commands must be applied in order, each once.",
             [(p, machines.text(p)) for p in (machines.steps.at[chosen[case] - 1], at)],
             facts={"process": name, "index": index, "state": last},
+            missing=_line_before(name, index, last),
         )
 
     reasons = machines.without_index("command")
     if machines.applied.any() and not len(known):
         reasons += (Statement(Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"),)
     return every(known, answer(known.index == before + 1), describe, reasons=reasons, rests_on=machines.rests_on)
+
+
+def _line_before(name: str, index: int, last: int) -> str:
+    """The single missing line that would explain why command `index` follows the state after command `last`."""
+    if index == last + 2:
+        return f"{name} applies command {last + 1}"
+    return f"{name} {'restarts from' if index <= last else 'installs'} the state after command {index - 1}"
 
 
 @smr_rule("smr.exactly-once", "applied request", method="requests executed, by process and by what its state contains")
@@ -306,6 +315,7 @@ def exactly_once(machines: Machines) -> Finding:
             [(at, machines.text(at)) for at in steps.at[[first, *restarts, second]]],
             facts={"process": name, "request": request, "index": steps.index[second], "before": steps.index[first],
                    "restarted": len(restarts) > 0},
+            missing="" if len(restarts) else f"{name} restarts from a state before command {steps.index[first]}",
         )  # fmt: skip
 
     assumed = Statement(

@@ -13,7 +13,7 @@ from typing import Any, Protocol, TypeVar
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, plural
@@ -21,7 +21,7 @@ from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
 from tracekit.rules.answers import MAYBE, NO, Answers, unless
 from tracekit.rules.check import check
-from tracekit.rules.facts import Facts
+from tracekit.rules.facts import Facts, Groups
 from tracekit.rules.fields import ORDER_FIELDS, domain_occurs, missing_fields
 from tracekit.rules.gaps import Gaps
 
@@ -134,6 +134,7 @@ def one(
     describe: Callable[[FactsT], Violation],
     certain: Bool | None = None,
     examined: int | None = None,
+    among: tuple[Int64, str] | None = None,
     **more: Any,
 ) -> Finding:
     """The rule that facts which agree in some columns also agree in others, as in "a term has one leader".
@@ -145,6 +146,7 @@ def one(
     describe: builds the violation from the facts of one group.
     certain: which facts are fully stated by their own event, so that two of them can conflict on their own.
     examined: how many cases there were. The default is the number of groups.
+    among: for a rule that processes must agree, the `process` and `subject` of `compared`.
     more: see `Finding`.
     """
     groups = of.per(*per)
@@ -156,7 +158,20 @@ def one(
         stated = of[certain].per(*per)
         return stated.where(stated.differ(*values))
 
-    return Finding(len(groups) if examined is None else examined, broken, describe, proven, **more)
+    finding = Finding(len(groups) if examined is None else examined, broken, describe, proven, **more)
+    return compared(finding, groups, *among) if among else finding
+
+
+def compared(finding: Finding, groups: Groups[Any], process: Int64, subject: str) -> Finding:
+    """The finding of a rule that processes must agree. It examined nothing unless some group has two facts.
+
+    process: who states each fact. If several do and never about the same thing, the rule is undecided.
+    subject: what a group is about, such as ``index``.
+    """
+    if len(groups) < len(process):
+        return finding
+    apart = Statement(Why.NOTHING_EXAMINED, f"no two processes record the same {subject}, so nothing was compared")
+    return replace(finding, examined=0, reasons=(*finding.reasons, *([apart] if len(unique(process)) > 1 else [])))
 
 
 def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
@@ -232,7 +247,7 @@ def _allow_for_gaps(
     if not len(finding.broken):
         doubts = (skipped and skipped.reworded(f"{skipped}: they may belong to {domain}"), finding.doubt)
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
-    missing = None if allows_for_missing else skipped or finding.doubt or gaps.in_seq()
+    missing = None if allows_for_missing else skipped or finding.doubt or gaps.in_seq() or gaps.lost_line
     if not missing or finding.describe is None:
         return finding
     certain = finding.certain()
@@ -251,9 +266,12 @@ def _result(
     if not decided and not reasons:
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
     listed = explained.broken[: view.execution.options.listed]
+    violations = [finding.describe(case) for case in listed] if finding.describe else []
+    if violations and not view.execution.derive(Gaps).could_hide_a_line:
+        violations = [replace(violation, unless="") for violation in violations]
     return CheckResult(
         examined=finding.by_unit or ({plural(unit): finding.examined} if finding.examined or reasons else {}),
-        violations=tuple(finding.describe(case) for case in listed) if finding.describe else (),
+        violations=tuple(violations),
         violations_total=len(explained.broken),
         reasons=reasons,
         suspected=explained.suspected,

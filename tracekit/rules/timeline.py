@@ -159,8 +159,7 @@ class Timeline:
     @cached_property
     def byzantine(self) -> tuple[str, ...]:
         """Processes that the run or a `fault.byzantine` event declares Byzantine."""
-        marks = np.flatnonzero(self.named("fault.byzantine") & self.present("fault.process"))
-        return tuple(dict.fromkeys((*self.trace.run.byzantine, *(self.value("fault.process", at) for at in marks))))
+        return self.trace.byzantine
 
     @cached_property
     def honest(self) -> Bool:
@@ -279,6 +278,18 @@ class Timeline:
         """Shape (names,): which processes have one of these events, given as a mask by position."""
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
 
+    def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
+        """A reason if every command is spelled like its index, so that no two commands at an index can differ."""
+        commands, indices = self.trace.get(command), self.trace.get(index)
+        if commands is None or indices is None or indices.texts is not None:
+            return ()
+        rows = np.flatnonzero(commands.present & indices.present)
+        for some in (rows[:8], rows):  # Real commands show at once.
+            spelled = (column.take(some).to_arrow().cast("string") for column in (commands, indices))
+            if len(rows) < 2 or not next(spelled).equals(next(spelled)):
+                return ()
+        return (Statement(Why.NOTHING_EXAMINED, f"{command} always equals {index}, so no two commands can differ"),)
+
     def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
         """A reason if some of these events lack a column that others have, so that they cannot be grouped."""
         present = self.present(column)
@@ -341,11 +352,13 @@ class Timeline:
         damage: str = "",
         rivals: Iterable[int | np.integer[Any]] = (),
         draw: Callable[[Sequence[int], Mapping[str, Any]], Mapping[str, Any] | None] | None = None,
+        missing: str = "",
     ) -> Violation:
         """Builds a violation from the position and description of each event. The rule was broken at the last one.
 
         rivals: the positions of events that contradict each other, if the rule does not say which one is wrong.
         draw: replaces `picture`, for a family whose picture needs more than its timeline.
+        missing: what a single missing line would have to record to explain the violation, if one could.
         """
         events = list(events)
         positions = {self.event(at): int(at) for at, _ in events}
@@ -354,7 +367,8 @@ class Timeline:
         violation = witness.violation(self.execution, anomaly, summary, rows, facts=facts, damage=damage)
         picture = (draw or self.picture)([positions[event.event] for event in violation.events], facts)
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
-        return replace(violation, moment=picture, rivals=others)
+        unless = f"One missing line would explain this: {missing}." if missing else ""
+        return replace(violation, moment=picture, rivals=others, unless=unless)
 
     def picture(self, positions: Sequence[int], facts: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """The data for the family's picture of a violation (`Violation.moment`), or None if it has no picture.

@@ -32,7 +32,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.rules.rule import MAX_NAMED, Finding, every, one, rule
+from tracekit.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.trace.schema import Kind
 
 commit_rule = partial(rule, Transactions, domain="commit")
@@ -70,10 +70,11 @@ def agreement(transactions: Transactions) -> Finding:
             rivals=decisions.at[pair],
         )
 
-    return one(
+    finding = one(
         "value", per=["txn"], of=shared, describe=describe, certain=np.full(len(shared), True),
         examined=len(decided), reasons=transactions.doubts(DECISION),
     )  # fmt: skip
+    return compared(finding, decided, decided.facts.process, "transaction")
 
 
 @commit_rule("atomic-commit.irrevocable", "decision", method="decisions by transaction and process")

@@ -76,7 +76,29 @@ class LamportClocks(CountingClocks):
 )  # fmt: skip
 def lamport(clocks: LamportClocks) -> Finding:
     """Recorded Lamport timestamps grow along each process and across each message."""
-    return clocks.finding(unmatched(clocks))
+    return clocks.finding(unmatched(clocks), along_recovered_edges(clocks))
+
+
+def along_recovered_edges(clocks: LamportClocks) -> Finding:
+    """Without message ids, an event must still be stamped later than those that its vector shows it to follow."""
+    order = clocks.execution.happens_before
+    if order.recovered is None:
+        return Finding(0)
+    edges, clock, present = order.edges(), clocks.clock, clocks.timed.present
+    stamped = present[edges.sources] & present[edges.targets]
+    early = stamped & (clock[edges.targets] <= clock[edges.sources]) & ~isin(edges.targets, clocks.errors.at)
+    rows, first = np.unique(edges.targets[early], return_index=True)
+
+    def describe(i: int) -> Violation:
+        row, cause = int(rows[i]), int(edges.sources[early][first[i]])
+        account = clocks.not_greater(row, cause, "Lamport", lambda r: int(clock[r]), int(clock[cause]) + 1)
+        sentence = (
+            f"{clocks.event(row)} has Lamport time {clock[row]}. Its vector clock shows that it follows "
+            f"{clocks.event(cause)}, so it must be greater than {clock[cause]}."
+        )
+        return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
+
+    return never(Facts(rows), describe, examined=int(stamped.sum()))
 
 
 def unmatched(clocks: LamportClocks) -> Finding:

@@ -41,7 +41,7 @@ ANOMALIES = {
     AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it heard of"),
 }
 """By error code, the name of the anomaly and the rule that it breaks."""
-DECLARE = "; if all were, declare it (`coverage` in tracekit.run)"
+DECLARE = "; if all were, declare it (--complete, or `coverage` in tracekit.run)"
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
 

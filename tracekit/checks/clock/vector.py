@@ -164,9 +164,17 @@ class VectorClocks(CountingClocks):
         # A message cannot know of its own receipt, or of anything after it.
         brought = self.entries(self.sends(rows), errors.component)
         yet_to_come = own & (brought > self.clock[rows] - self.convention.must[kind])
-        unseen = ~own & (not self.convention.must[Kind.RECEIVE]) & ~self.declared_whole(rows)
+        unseen = ~own & self._receives_may_leave_no_trace & ~self.declared_whole(rows)
         doubtful: Bool = high & ((counted & ~yet_to_come) | unseen)
         return doubtful
+
+    @property
+    def _receives_may_leave_no_trace(self) -> bool:
+        """Whether receives may not tick. If some are recorded and all of them tick, nothing points to that."""
+        rows = np.flatnonzero((self.trace.kind == Kind.RECEIVE) & self.timed.present)
+        before = self.timed.before[rows]
+        all_tick = len(rows) > 0 and bool((self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all())
+        return not (self.convention.must[Kind.RECEIVE] or all_tick)
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Separates real errors from those that only look wrong next to them.

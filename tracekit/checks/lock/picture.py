@@ -25,10 +25,11 @@ def lock_violation(
     events: Iterable[tuple[int | np.integer[Any], str]],
     facts: Mapping[str, Any],
     rivals: Iterable[int | np.integer[Any]] = (),
+    missing: str = "",
 ) -> Violation:
     """`Timeline.violation` with the picture of the holdings."""
     return locks.violation(
-        anomaly, summary, events, facts, rivals=rivals, draw=lambda at, _: holdings_around(locks, at)
+        anomaly, summary, events, facts, rivals=rivals, draw=lambda at, _: holdings_around(locks, at), missing=missing
     )
 
 

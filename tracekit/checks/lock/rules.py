@@ -63,11 +63,13 @@ def mutual_exclusion(locks: Locks) -> Finding:
             [(first, locks.begins(first)), (second, f"{locks.begins(second)}, while {one} holds it")],
             facts={"lock": lock, "holders": [one, two], "tokens": tokens[tokens >= 0], **skew},
             rivals=(first, second),
+            missing="" if proven[case] else f"{one} releases {lock} after {locks.event(first)}",
         )  # fmt: skip
 
+    proven = certain(holdings, cases)
     return every(
         cases, cases.apart, describe, why_undecided(holdings, cases, cases.apart == MAYBE),
-        certain=certain(holdings, cases), doubt=holdings.doubt, rests_on=holdings.rests_on,
+        certain=proven, doubt=holdings.doubt, rests_on=holdings.rests_on,
         method=f"each grant against those after it, by {holdings.time.text}",
     )  # fmt: skip
 

@@ -10,7 +10,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import count
 from tracekit.execution import Execution
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.facts import NOT_KNOWN, Facts, expand_ranges
@@ -92,6 +93,15 @@ class Pbft(Timeline):
         """Reports fields of the wrong type."""
         columns = (f"pbft.{name}" for name in FIELDS)
         return missing_fields(self.execution, *(column for column in columns if self.present(column).any()))
+
+    def incomplete(self, *names: str) -> tuple[Statement, ...]:
+        """A reason if messages with these names lack a field, so that no rule can look at them."""
+        named = (np.flatnonzero(self.named(name)) for name in names)
+        at = np.concatenate([at[~self._has_fields(name, at)] for name, at in zip(names, named, strict=True)])
+        if not len(at):
+            return ()
+        sentence = f"{count(len(at), 'message')} could not be checked, such as {self.event(at[0])}"
+        return (Statement(Why.FIELD_MISSING, f"{sentence}, which lacks its sender, view, sequence number or digest"),)
 
     # Messages
 

@@ -9,7 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
-from tracekit.checks.pbft.messages import Messages, Pbft
+from tracekit.checks.pbft.messages import VOTES, Messages, Pbft
 from tracekit.results import Violation
 from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, unless
 from tracekit.rules.facts import NOT_KNOWN, first_difference
@@ -76,10 +76,12 @@ def agreement(p: Pbft) -> Finding:
         "digest",
         per=["sequence"],
         of=executed,
+        among=(executed.process, "sequence number"),
         describe=describe,
         certain=np.full(len(executed), True),
         examined=len(executed),
-        reasons=tuple(Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1]),
+        reasons=tuple(Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1])
+        or p.incomplete("pbft.execute"),
     )
 
 
@@ -114,7 +116,8 @@ def validity(p: Pbft) -> Finding:
     why = Statement(
         Why.EVENTS_MISSING, "no client is recorded to have sent the request, but not all requests may be recorded"
     )
-    return every(executed, answer(known, known | _request_would_show(p, executed, claimed)), describe, why)
+    answers = answer(known, known | _request_would_show(p, executed, claimed))
+    return every(executed, answers, describe, why, reasons=p.incomplete("pbft.execute"))
 
 
 def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
@@ -164,6 +167,7 @@ def equivocation(p: Pbft) -> Finding:
         describe,
         examined=len(p.proposals) + len(p.prepares) + len(p.commits),
         certain=np.full(len(mine), True),
+        reasons=p.incomplete(*VOTES),
         remark=remark if equivocators else "",
         facts={"byzantine": equivocators} if equivocators else {},
     )
@@ -196,7 +200,8 @@ def prepared_certificate(p: Pbft) -> Finding:
             facts={"replica": name, "prepares": signers, "needed": p.quorum - 1},
         )
 
-    return every(claims, np.minimum(proposed, prepared), describe, UNRECORDED_RECEIPTS, rests_on=p.rests_on)
+    answers, reasons = np.minimum(proposed, prepared), p.incomplete("pbft.commit")
+    return every(claims, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on)
 
 
 def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
@@ -277,7 +282,7 @@ def committed_certificate(p: Pbft) -> Finding:
     fetched = ~claims.among(p.commits, "process", *MATCH)
     answers = unless(fetched, _quorum_signed(p, claims, p.commits, "pbft.commit"))
     why = Statement(Why.EVENTS_MISSING, f"it may have fetched the request from others, or {UNRECORDED_RECEIPTS}")
-    return every(claims, answers, describe, why, rests_on=p.rests_on)
+    return every(claims, answers, describe, why, reasons=p.incomplete("pbft.execute"), rests_on=p.rests_on)
 
 
 # 4.3 Garbage collection

@@ -50,6 +50,7 @@ def view_change(p: Pbft) -> Finding:
         ),
         never(dropped, lambda i: _describe_dropped(p, dropped[[i]]), certain=certain[1], examined=0),
         never(filled, lambda i: _describe_filled(p, filled[[i]]), certain=certain[2], examined=0),
+        reasons=p.incomplete("pbft.new_view"),
         rests_on=p.rests_on,
     )
 

@@ -22,7 +22,7 @@ from tracekit.checks.raft.members import Configuration
 from tracekit.checks.raft.snapshots import committed_before, last_entries, progress_beyond
 from tracekit.checks.raft.state import LEADER, STATE, Applied, Leaders, occurs
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.raft.votes import Votes, candidacies, may_have_voted, votes_in_responses
+from tracekit.checks.raft.votes import Votes, candidacies, may_have_voted, unrecorded_own_votes, votes_in_responses
 from tracekit.results import Violation
 from tracekit.rules.answers import NO, YES, answer, equal, unless
 from tracekit.rules.facts import Facts, first_difference
@@ -58,7 +58,8 @@ def term_monotonic(raft: Raft) -> Finding:
             facts={"process": name, "from": old[at], "to": term[at], "restart": again},
         )
 
-    return Finding(len(unique(term[term >= 0])), fell, describe, lambda: fell)
+    compared = bool(((term >= 0) & (old >= 0)).any())
+    return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell)
 
 
 # 5.2 Leader election
@@ -95,7 +96,9 @@ def election_safety(raft: Raft) -> Finding:
 
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
 def one_vote_per_term(raft: Raft) -> Finding:
-    """5.2: each server votes for at most one candidate in a given term."""
+    """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
+    own, unclear = unrecorded_own_votes(raft, raft.votes)
+    votes = raft.votes + own
 
     def describe(votes: Votes) -> Violation:
         votes = votes.by("at")
@@ -103,7 +106,15 @@ def one_vote_per_term(raft: Raft) -> Finding:
         term, name, candidates = votes.term[0], raft.name(first), [raft.names[c] for c in votes.candidate]
         restarts = first + 1 + np.flatnonzero(raft.restart[first + 1 : second + 1])
         forgot = f" It restarted in between ({raft.event(restarts[0])}) and forgot its vote." if len(restarts) else ""
-        events = [(at, f"votes for {c} in term {term}") for at, c in zip(votes.at, candidates, strict=True)]
+        events = [
+            (
+                at,
+                f"campaigns in term {term}, and so votes for itself"
+                if at in own.at
+                else f"votes for {c} in term {term}",
+            )
+            for at, c in zip(votes.at, candidates, strict=True)
+        ]
         events[1:1] = [(at, raft.text(at)) for at in restarts[:1] if at != second]
         return raft.violation(
             "two-votes-in-term",
@@ -112,7 +123,11 @@ def one_vote_per_term(raft: Raft) -> Finding:
             facts={"process": name, "term": term, "candidates": candidates, "restarted": len(restarts) > 0},
         )
 
-    return one("candidate", per=["term", "voter"], of=raft.votes, describe=describe, certain=raft.votes.stated)
+    why = "it is a candidate in a term in which it votes for another server, but it may only be asking for pre-votes"
+    return one(
+        "candidate", per=["term", "voter"], of=votes, describe=describe, certain=votes.stated, undecided=unclear,
+        why=Statement(Why.AMBIGUOUS, f"{why}, or be about to enter the next term (raft.role, raft.term)"),
+    )  # fmt: skip
 
 
 @raft_rule("raft.leader-quorum", "election", ROLE, VOTE)
@@ -140,6 +155,7 @@ def leader_quorum(raft: Raft) -> Finding:
             [*((vote, f"votes for {name} in term {term}") for vote in raft.votes.at[given]),
              (at, f"leads term {term} with {count(len(names), 'vote')} of {len(group.members)}")],
             facts={"term": term, "leader": name, "votes": names, "needed": group.needed},
+            missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
         )  # fmt: skip
 
     why = Statement(Why.EVENTS_MISSING, "who voted is not recorded")
@@ -254,7 +270,8 @@ def log_matching(raft: Raft) -> Finding:
 
     reasons = _without_commands(entries.command, "raft.entry_digests")
     finding = one("command", "previous_term", per=["index", "term"], of=entries, describe=describe, reasons=reasons)
-    return replace(finding, certain=proven)
+    several_logs = len(unique(raft.process[raft.logs.changes.at])) > 1
+    return replace(finding, certain=proven, examined=finding.examined if several_logs or len(finding.broken) else 0)
 
 
 def _without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
@@ -293,7 +310,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
             "the commit index fell, but the process may have restarted (raft.init or raft.restart whenever it starts)",
         ),
         certain=went_on,
-        examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()),
+        examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()) if judged.any() else 0,
     )
 
 
@@ -510,9 +527,11 @@ def state_machine_safety(raft: Raft) -> Finding:
         )
 
     return one(
-        "term", "command", per=["index"], of=entries, describe=describe, examined=len(entries),
+        "term", "command", per=["index"], of=entries, among=(raft.process[entries.at], "index") if applied else None,
+        describe=describe, examined=len(entries),
         certain=np.full(len(entries), applied), rests_on=() if applied else raft.logs.rests_on,
-        reasons=_without_commands(entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest"),
+        reasons=_without_commands(entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest")
+        or raft.merely_counts("raft.apply_digest", "raft.apply_index"),
         unit=f"{'applied' if applied else 'committed'} entry",
         method="entries applied, by index" if applied
         else "committed entries, by index, since applications are not recorded",

@@ -227,9 +227,11 @@ class ServerStates(Timeline):
     def may_have_restarted(self, at: Int64) -> Bool:
         """Whether the process may have restarted before each event without a record of it.
 
-        It may have if it never records its starts, or if it applies entries again afterwards.
+        It may have if it applies entries again afterwards, or if it never records its starts and the user has not
+        declared the run complete.
         """
-        starts = self.assumed_whole.records(self.restart | self.crash | self.named("raft.init"))[self.process[at]]
+        records_starts = self.assumed_whole.records(self.restart | self.crash | self.named("raft.init"))
+        starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)
         position = np.searchsorted(applies[:-1], at)

@@ -60,6 +60,22 @@ def recorded_votes(raft: ServerStates) -> Votes:
     return (in_state + votes_in_responses(raft, Kind.SEND)).by("at").first("voter", "term", "candidate")
 
 
+def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64]:
+    """The votes that candidates cast for themselves without a record, in terms in which they also vote for another.
+
+    Some logs call a pre-candidate a candidate, or name the term that a new candidate is leaving. So its own vote is
+    certain only if it entered the term as a candidate or went on to lead it. Also returns where it is not certain.
+    """
+    at = np.flatnonzero(raft.campaigns & (raft.term >= 0))
+    process, entered = raft.process[at], (raft.before(raft.term) != raft.term)[at] & ~raft.restart[at]
+    stated = raft.present("raft.term")[at]
+    own = Votes(at, process, raft.term[at], process, np.zeros(len(at), np.bool_), stated)
+    conflicts = own.among(votes, "voter", "term") & ~own.among(votes, "voter", "term", "candidate")
+    certain = own[conflicts & (entered | raft.leads[at])].first("voter", "term")
+    unclear = own[conflicts & ~own.among(certain, "voter", "term")].first("voter", "term")
+    return certain, unclear.at
+
+
 def votes_in_responses(raft: ServerStates, kind: Kind) -> Votes:
     """The granted votes in responses, at their sends or at their receives."""
     granted = raft.named(RESPONSE) & raft.kind(kind) & (raft.numbers("raft.message_reject") == 0)
@@ -99,7 +115,22 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     first_term[raft.process[known]] = raft.term[known]
-    return ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (first_term >= won.term[:, None])
+    silent = ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (first_term >= won.term[:, None])
+    return silent | _may_repeat_its_vote(raft, won)
+
+
+def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
+    """Shape (elections, names): who entered the winner's term without a vote, and had last voted for the winner.
+
+    Some logs show a vote only where it differs from the one before.
+    """
+    last = raft.carry_forward(raft.vote, raft.present("raft.vote"))
+    at = np.flatnonzero((raft.vote == -1) & (last >= 0) & (raft.term >= 0))
+    quiet = Votes(at, raft.process[at], raft.term[at], last[at], at < 0, at < 0)
+    election, vote = won.join(quiet, "term", process="candidate")
+    repeats = np.zeros((len(won), len(raft.names)), np.bool_)
+    repeats[election, quiet.voter[vote]] = True
+    return repeats
 
 
 def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:

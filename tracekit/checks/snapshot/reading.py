@@ -30,20 +30,24 @@ class Event(NamedTuple):
     """A sort of snapshot event: its name, its kind (None for any), and the end of the channel that records it.
 
     first: whether it may be a process's first event, so that a log that starts late lacks it.
+    line: what its line would say, with the placeholders of `forbid`.
     """
 
     name: str
     kind: Kind | None
     by: str
     first: bool
+    line: str
 
 
 EVENTS = {
-    "sender_recorded": Event(RECORD, None, "sender", True),
-    "marker_sent": Event(MARKER, Kind.SEND, "sender", False),
-    "marker_received": Event(MARKER, Kind.RECEIVE, "receiver", True),
-    "receiver_recorded": Event(RECORD, None, "receiver", True),
-    "channel_recorded": Event(CHANNEL_STATE, None, "receiver", False),
+    "sender_recorded": Event(RECORD, None, "sender", True, "{p} records its state for snapshot {s}"),
+    "marker_sent": Event(MARKER, Kind.SEND, "sender", False, "{p} sends the marker of snapshot {s} to {q}"),
+    "marker_received": Event(
+        MARKER, Kind.RECEIVE, "receiver", True, "{q} receives the marker of snapshot {s} from {p}"
+    ),
+    "receiver_recorded": Event(RECORD, None, "receiver", True, "{q} records its state for snapshot {s}"),
+    "channel_recorded": Event(CHANNEL_STATE, None, "receiver", False, "{q} records the channel from {p}"),
 }
 """The sort of event behind each column of `Channels`."""
 
@@ -173,9 +177,16 @@ class Snapshots(Timeline):
 
     @cached_property
     def own(self) -> Bool:
-        """Shape (n,): the events that belong to the snapshot algorithm."""
-        names = (name for name in self.trace.names if name.startswith("snapshot."))
-        return self.named(*names) | self.present("snapshot.id")
+        """Shape (n,): the events that belong to the snapshot algorithm.
+
+        An event of another name belongs to it if it names a snapshot, unless the computation's messages do that too.
+        """
+        named = self.named(*(name for name in self.trace.names if name.startswith("snapshot.")))
+        tagged, messages = self.present("snapshot.id"), self.kind(Kind.SEND, Kind.RECEIVE) & ~named
+        computes = messages & (~tagged | self.present("snapshot.item") | self.present("snapshot.color"))
+        name = self.texts("name")
+        of_computation = messages & isin(name, name[computes & (name >= 0)]) if computes.any() else messages
+        return named | (tagged & ~computes & ~of_computation)
 
     @cached_property
     def members(self) -> Bool:
@@ -317,6 +328,7 @@ class Snapshots(Timeline):
         number, received = np.flatnonzero(sent.received == UNRECORDED), sent.received < UNRECORDED
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
         evident = isin(sort[number], sort[received]) & ~isin(sent.receiver[number], sent.receiver[sent.stray])
+        evident |= np.append(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
         whole = np.append(self.assumed_whole.processes & self.started, False)
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost

@@ -35,12 +35,14 @@ def forbid(
     broken: which channels break the rule, or the pairs of a channel and a message that do.
     absent: the column of an event that had to happen. If it is absent, it may only be unrecorded.
     doubt, why: where something else that is not recorded may explain the violation, and what.
-    certain: whether no other missing event could explain it.
+    certain: whether no missing event could explain it, apart from the absent one and receipts of the messages.
     names: the names of the messages by channel number, if `broken` does not give them.
     subject: what the violation's facts name.
     """
     channel, message = broken if isinstance(broken, tuple) else (np.flatnonzero(broken), None)
     missing = np.full(len(c), False)
+    if message is not None:  # A message that was never received may only lack its line.
+        missing = ~isin(np.arange(len(c)), channel[s.computation.received[message] < UNRECORDED])
     if absent:
         missing = c.columns[absent] == UNRECORDED
         why = Statement(Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it")
@@ -51,7 +53,12 @@ def forbid(
         positions = {**c[[i]].columns, "sent": chosen.at[:1], "received": chosen.received[:1]}
         events = np.concatenate([positions[column] for column in shown.split()])
         messages = names(i) if names else s.names_of(chosen).to_pylist()
-        return describe_violation(s, anomaly, c[[i]], subject, sentence, events, messages)
+        line = ""
+        if absent and missing[i]:
+            line = EVENTS[absent].line
+        elif len(chosen) == 1 and chosen.received[0] == UNRECORDED:
+            line = "{q} receives {messages} from {p}"
+        return describe_violation(s, anomaly, c[[i]], subject, sentence, events, messages, line)
 
     answers = answer(~isin(np.arange(len(c)), channel))
     return every(c, unless(doubt, answers), describe, why, certain=~missing & certain)
@@ -65,9 +72,13 @@ def describe_violation(
     sentence: str,
     positions: Int64,
     messages: Sequence[str] = (),
+    missing: str = "",
     **words: Any,
 ) -> Violation:
-    """Describes a violation by one channel or process; see `forbid`. `words` fills further placeholders."""
+    """Describes a violation by one channel or process; see `forbid`. `words` fills further placeholders.
+
+    missing: see `Timeline.violation`. It has the same placeholders as the sentence.
+    """
     snapshot, p, q = snapshot_name(s, of.snapshot[0]), s.names[of.sender[0]], s.names[of.receiver[0]]
     facts: dict[str, Any] = {"snapshot": snapshot}
     if subject == "channel":
@@ -77,9 +88,9 @@ def describe_violation(
     if messages:
         facts["messages"] = list(messages)
     they = "it was" if len(messages) == 1 else "they were"
-    text = sentence.format(p=p, q=q, s=snapshot, messages=name_messages(messages), they_were=they, **words)
+    words |= {"p": p, "q": q, "s": snapshot, "messages": name_messages(messages), "they_were": they}
     events = [(at, s.text(at)) for at in dict.fromkeys(positions.tolist()) if at < UNRECORDED]
-    return s.violation(anomaly, text, events, facts)
+    return s.violation(anomaly, sentence.format(**words), events, facts, missing=missing.format(**words))
 
 
 def snapshot_name(s: Snapshots, snapshot: int) -> int | str:
