@@ -49,14 +49,18 @@ _ISO = re.compile(
 )
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
 _LAST_DIGITS = re.compile(r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?:Z|[+-]\d\d:?\d\d)?$")
+_ZONE = r"[T ]\d[\d:.,]* ?(?:Z|[+-][\d:]+)\s*$"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
-def nanoseconds(values: Values, unit: str) -> pa.Array:
+def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
     """Converts each distinct value to ns. The result is null where a value is not a time or exceeds 64 bits. O(n).
 
     unit: one of `UNITS`, or a format for ``strptime``. A duration with its own units (``1m2.5s``) ignores it.
+    zone: the UTC offset of the times that name none, in ns.
     """
+    if zone:
+        return _in_zone(nanoseconds(values, unit), values, unit, zone)
     if unit == "iso":
         times = iso_column(values.distinct if values.is_text else pa.array(values.labels, pa.string()))
         if not times.null_count:
@@ -71,8 +75,57 @@ def nanoseconds(values: Values, unit: str) -> pa.Array:
 def resolution(values: Values, unit: str) -> int:
     """Returns the precision of a column in ns, judged by the longest fraction among its first thousand values."""
     endings = (_LAST_DIGITS.search(text[-MAX_LENGTH:]) for text in Values(values.codes, values.distinct[:1000]).labels)
-    sizes = ((SUFFIXES.get(ending[2]) or UNITS.get(unit) or 10**9, ending[1] or "") for ending in endings if ending)
+    last_field = 60 * 10**9 if "%M" in unit and "%S" not in unit else 10**9
+    sizes = (
+        (SUFFIXES.get(ending[2]) or UNITS.get(unit) or last_field, ending[1] or "") for ending in endings if ending
+    )
     return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)
+
+
+# Zones
+
+
+def zones_of(values: Values, unit: str) -> set[int | None]:
+    """Returns the UTC offsets that a column's times name, in ns, with None if some are local times without one.
+
+    Numbers have neither. Only a few values of each length are looked at.
+    """
+    if unit != "iso":
+        return {None} if "%" in unit and "%z" not in unit else set()
+    if not values.is_text or not len(values.distinct):
+        return set()
+    lengths = numbers_of(pc.binary_length(values.distinct))
+    ends = [np.flatnonzero(lengths == length)[[0, -1]] for length in np.flatnonzero(np.bincount(lengths))[:MAX_LENGTH]]
+    matches = (_ISO.fullmatch(text.encode()) for text in values.distinct.take(np.concatenate(ends)).to_pylist())
+    return {_named_offset(match) for match in matches if match}
+
+
+def _named_offset(match: re.Match[bytes]) -> int | None:
+    if not match["zone_hour"]:
+        return 0 if match[0].rstrip().endswith(b"Z") else None
+    sign = -1 if match.string[match.start("zone_hour") - 1] == ord("-") else 1
+    return sign * (3600 * int(match["zone_hour"]) + 60 * int(match["zone_minute"] or 0)) * 10**9
+
+
+def parse_zone(text: str) -> int | None:
+    """Converts ``+01:00``, ``Z`` or ``UTC`` to an offset in ns. Returns None for anything else."""
+    match = _ISO.fullmatch(f"1970-01-01T00:00:00{'Z' if text == 'UTC' else text}".encode())
+    return match and _named_offset(match)
+
+
+def zone_offset(ns: int) -> str:
+    """Formats an offset as ``+01:00``."""
+    hours, minutes = divmod(abs(ns) // (60 * 10**9), 60)
+    return f"{'-' if ns < 0 else '+'}{hours:02}:{minutes:02}"
+
+
+def _in_zone(times: pa.Array, values: Values, unit: str, zone: int) -> pa.Array:
+    """Takes the times that name no zone to be in the given one."""
+    if None not in zones_of(values, unit):
+        return times
+    if unit != "iso":
+        return pc.subtract(times, zone)
+    return pc.if_else(pc.match_substring_regex(values.distinct, _ZONE), times, pc.subtract(times, zone))
 
 
 # ISO 8601

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed
+from tracekit.inputs.aligning import MAX_ZONE_HOURS, align, time_range
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
 HOUR_NS = 3600 * 10**9
+MAX_TRIED = 12
+"""Each separate log is also checked together with the others, unless there are more than this many."""
 
 
 def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list[Trace]]:
@@ -80,5 +85,44 @@ def _are_contemporary(*logs: Trace) -> bool:
     """Whether the logs declare the same claims and model, and none ends long before another begins."""
     if len({(log.run.claims, log.run.model) for log in logs}) > 1:
         return False
-    times = [c.values[c.present] for log in logs if (c := log.get("time_ns")) is not None and c.present.any()]
-    return not times or max(int(some.min()) for some in times) - min(int(some.max()) for some in times) < HOUR_NS
+    return _time_between(logs) < HOUR_NS
+
+
+def _time_between(logs: Sequence[Trace]) -> int:
+    """The time from the end of the first log to the start of the last. It is negative if they all overlap."""
+    ranges = [times for log in align(logs) if (times := time_range(log))]
+    return max(first for first, _ in ranges) - min(last for _, last in ranges) if ranges else -1
+
+
+def guess_joined(logs: Sequence[Trace]) -> Guess:
+    """The guess that logs are one run. The same threads at other times, or on clocks from 0, speak against it."""
+    threads = [{name.partition("/")[2] for name in _recorded_processes(log) if "/" in name} for log in logs]
+    stopwatches = all((times := time_range(log)) is None or 0 <= times[0] < HOUR_NS for log in logs)
+    others = []
+    if (shared := set.intersection(*threads)) and (stopwatches or _time_between(logs) > 0):
+        evidence = f"each of them has a process called {min(shared)}"
+        others.append(Alternative("each is a run of its own", evidence, "--separate", reverses=(VIOLATION,)))
+    return Guess(Assumed.READER, "the logs are one run", "they record different processes", "--join", others)
+
+
+def seem_one_run(logs: Sequence[Trace]) -> bool:
+    """Whether logs that nothing connects may still be one run: they record the same things of different processes."""
+    recorded = [_recorded_processes(log) for log in logs]
+    if len(logs) < 2 or sum(map(len, recorded)) > len(frozenset().union(*recorded)):
+        return False
+    subjects = [{name.partition(".")[0] for name in log.columns if name == "f" or "." in name} for log in logs]
+    if len({(log.run.claims, log.run.model) for log in logs}) > 1 or not set.intersection(*subjects):
+        return False
+    if all(len(own) == 1 for own in recorded):
+        return _time_between(logs) < MAX_ZONE_HOURS * HOUR_NS + HOUR_NS
+    on_one_clock = all("time_ns" in log and "index" not in log for log in logs)
+    return on_one_clock and _time_between(logs) < HOUR_NS
+
+
+def guess_separate(number: int, joined: Callable[[], Trace]) -> Guess:
+    """The guess that each of some logs is a run of its own, although they `seem_one_run`."""
+    evidence = f"the {number} logs record different processes"
+    other = Alternative("they are one run", evidence, "--join", joined if number <= MAX_TRIED else None)
+    return Guess(
+        Assumed.READER, "this log is a run of its own", "it names no process of the others", "--separate", [other]
+    )

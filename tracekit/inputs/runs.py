@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
+from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.paths import Files, find_files
@@ -78,8 +80,10 @@ def read_runs(
                 inputs.skipped[path] = error.summary
         if join and not failed.keys() <= inputs.skipped.keys():
             continue  # a part of a run may show false violations
-        for group in _group(logs, config, join, merge_spans):
-            _add_run(inputs, group, config)
+        runs = _group(logs, config, join, merge_spans)
+        guesses = _guess_runs(runs, config) if join is None and len(logs) > 1 else [()] * len(runs)
+        for group, guessed in zip(runs, guesses, strict=True):
+            _add_run(inputs, group, config, guessed)
     for paths in files.folders:  # a folder without any recording must not pass
         if inputs.skipped.keys() >= set(paths):
             inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
@@ -196,24 +200,61 @@ def _group(logs: Origins, config: Config, join: bool | None, merge_spans: bool) 
     return [{log: logs[log] for log in group} for group in groups]
 
 
-def _add_run(inputs: Inputs, logs: Origins, config: Config) -> None:
+def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
+    """For each run, what is guessed about the logs that belong to it."""
+    from tracekit.inputs.grouping import guess_joined, guess_separate, seem_one_run
+
+    guesses: list[tuple[str, ...]] = [(guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs]
+    by_folder = defaultdict(list)
+    for number, logs in enumerate(runs):
+        if len(logs) == 1 and len(files := _files_of(logs)) == 1:
+            by_folder[Path(files[0]).absolute().parent].append(number)
+    everywhere = [number for numbers in by_folder.values() for number in numbers]
+    for numbers in (everywhere, *by_folder.values()):
+        logs = {log: files for number in numbers for log, files in runs[number].items()}
+        if len(_files_of(logs)) == len(logs) and seem_one_run(list(logs)):
+            with suppress(TracekitError):  # logs that cannot be joined are not one run
+                joined = _as_run(logs, config)
+                for number in numbers:
+                    guesses[number] = guesses[number] or (guess_separate(len(logs), partial(replace, joined)),)
+    return guesses
+
+
+def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
+    files = _files_of(logs)
+    try:
+        run = _as_run(logs, config)
+    except TracekitError as error:
+        inputs.errors[files[0] if files else ""] = error
+    else:
+        inputs.runs[replace(run, inferred=(*run.inferred, *guesses)) if guesses else run] = files
+
+
+def _files_of(logs: Origins) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(file for some in logs.values() for file in some))
+
+
+def _as_run(logs: Origins, config: Config) -> Trace:
     """Joins the logs of one run, and applies what the user declares about it."""
-    files = tuple(dict.fromkeys(file for some in logs.values() for file in some))
+    files = _files_of(logs)
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
-    try:
-        inputs.runs[settings.declare(_join(list(logs)), complete)] = files
-    except TracekitError as error:
-        inputs.errors[files[0] if files else ""] = error
+    run = _join(list(logs))
+    if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
+        from tracekit.mappings.drafts.choices import doubt_choices
+
+        run = doubt_choices(run)
+    return settings.declare(run, complete)
 
 
 def _join(logs: list[Trace]) -> Trace:
     if len(logs) == 1:
         return logs[0]
-    from tracekit.trace.join import join  # a single file does not pay for this import
+    from tracekit.inputs.aligning import align  # a single file does not pay for these imports
+    from tracekit.trace.join import join
 
-    return join(logs)
+    return join(align(logs))
 
 
 def _share_help(errors: Mapping[str, TracekitError]) -> None:

@@ -9,18 +9,20 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import duration
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.sessions import READS
+from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.rows import Table
 from tracekit.mappings.statements import transactions
+from tracekit.mappings.timing import as_values, numbers
 from tracekit.trace.schema import KINDS
 
-OUTCOMES = {"ok": "ok", "true": "ok", "success": "ok", "fail": "fail"}
-"""The meanings of outcomes that the mapping does not translate. Any other outcome is unknown."""
+CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
+"""Matches the names of processes, and of their columns, that make one call at a time."""
 INVOKED, ANSWERED = ("process", "f", "key"), ("argument", "answer", "outcome", "start", "end", "duration")
 
 
@@ -58,7 +60,7 @@ class Events:
         time = self.columns.get("time_ns")
         if time is None or not time.present.all() or np.diff(self.rows).all():
             return self
-        order = order_by(_numbers(time))
+        order = order_by(numbers(time))
         return replace(self, rows=self.rows[order], columns={name: c.take(order) for name, c in self.columns.items()})
 
     def merge(self, others: Events) -> Events:
@@ -79,27 +81,71 @@ class Events:
 
 
 def operations_as_events(
-    columns: dict[str, Values], resolutions: Mapping[str, int], table: Table, rejects: Rejects
+    columns: dict[str, Values], resolutions: Mapping[str, int], table: Table, rejects: Rejects, guesses: Guesses
 ) -> Events:
     """Returns an invocation and a completion for each row, in time order.
 
     A row without a start is skipped. One without an end gets only an invocation, and stays open.
 
+    columns: `outcome` is ok, fail or info in every row.
     resolutions: the precision of the times and durations, in ns.
     """
-    if "answer" not in columns:
-        silent = np.flatnonzero(columns["f"].among(READS))
-        why = "nothing says what a read returned: the mapping names no column for `answer`"
-        rejects.add_many(table.lines[silent].tolist(), why, lambda k: table.texts[int(silent[k])].as_py(), "value")
     rows, error_ns = np.arange(len(table)), 0
     if {"start", "duration"} & columns.keys():
+        stamp = "start" if "start" in columns else "end"
         columns["start"], columns["end"], error_ns = _times(columns, resolutions)
+        rounding = error_ns or max(resolutions["start"], resolutions["end"])
+        columns |= _one_after_another(columns, stamp, rounding, guesses)
     if "transaction" in columns:
-        rows, columns = transactions(columns, _kinds(columns, len(table)))
+        rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
     events = _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
     assumed = [f"an operation's time computed from its duration: exact to {duration(error_ns)}"] * (error_ns > 0)
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
+
+
+def _one_after_another(columns: Mapping[str, Values], stamp: str, rounding: int, guesses: Guesses) -> dict[str, Values]:
+    """Returns the start or end that removes the overlaps between a process's calls that rounding explains.
+
+    A process that also has larger overlaps makes several calls at once, so its calls stay as they are.
+
+    stamp: the one of `start` and `end` that was logged. It is kept.
+    """
+    mapping, start, end = guesses.mapping, numbers(columns["start"]), numbers(columns["end"])
+    rows, times = np.flatnonzero(columns["start"].present & columns["end"].present), start if stamp == "start" else end
+    rows = rows[:: _direction(times[rows])]
+    rows = rows[order_by(columns["process"].codes[rows], times[rows])]
+    process = columns["process"].codes[rows]
+    overlap = np.where(process[1:] == process[:-1], end[rows[:-1]] - start[rows[1:]], 0)
+    large = (overlap > rounding) & ~columns["outcome"].among(("info",))[rows[:-1]]  # a call may outlast its timeout
+    small = (overlap > 0) & (overlap <= rounding)
+    if not mapping.sequential:
+        small &= ~isin(process[1:], process[1:][large])
+    if mapping.sequential is False or not small.any():
+        return {}
+    if mapping.sequential is None:
+        names = [
+            *(path for s in mapping.operation if s.target == "process" for path in s.paths),
+            *columns["process"].labels[:1],
+        ]
+        other = guesses.other(
+            "a process makes several calls at once", "nothing shows that a process is a single client",
+            "sequential = false", sequential=False,
+        )  # fmt: skip
+        is_doubtful = mapping.drafted and not any(map(CLIENT.search, names))
+        chosen = "a process's calls that overlap only by the rounding of their times follow each other"
+        guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
+    earlier, later = rows[:-1][small], rows[1:][small]
+    if stamp == "start":
+        end[earlier] = start[later]
+        return {"end": as_values(end, columns["end"].present)}
+    start[later] = end[earlier]
+    return {"start": as_values(start, columns["start"].present)}
+
+
+def _direction(times: Int64) -> int:
+    """Returns -1 if a log lists its newest line first, and otherwise 1."""
+    return -1 if len(times) > 1 and times[-1] < times[0] and (np.diff(times) <= 0).all() else 1
 
 
 def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Events:
@@ -112,11 +158,12 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     begun, ended = np.flatnonzero(start.present), np.flatnonzero(start.present & end.present)
     rows = np.concatenate([begun, ended])
     completion = np.arange(len(rows)) >= len(begun)
-    begins, ends = _numbers(start)[rows], np.where(end.present, _numbers(end), np.iinfo(np.int64).max)[rows]
+    begins, ends = numbers(start)[rows], np.where(end.present, numbers(end), np.iinfo(np.int64).max)[rows]
     time = np.where(completion, ends, begins)
     # At equal times, earlier operations end first, then come those of zero length, and then the others start.
     tie_break = np.where(begins == ends, 1, np.where(completion, 0, 2))
-    order = order_by(time, tie_break, rows, completion)
+    direction = min(_direction(numbers(start)[begun]), _direction(numbers(end)[ended]))
+    order = order_by(time, tie_break, rows * direction, completion)
     rows, completion, time = rows[order], completion[order], time[order]
     events = {name: columns[name].take(rows) for name in INVOKED if name in columns}
     events |= {
@@ -126,9 +173,7 @@ def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Eve
     }
     given, got = (Values.absent(len(table)) if v is None else v for v in (columns.get("argument"), answer))
     events["value"] = given.take(rows).only(~completion).or_else(got.take(rows).only(completion))
-    events["kind"] = (
-        _kinds(columns, len(table)).take(rows).only(completion).or_else(Values.constant("invoke", len(rows)))
-    )
+    events["kind"] = columns["outcome"].take(rows).only(completion).or_else(Values.constant("invoke", len(rows)))
     events["op"] = Values(rows.astype(np.int32), pa.array(np.arange(len(table))))
     events["time_ns"] = Values(np.arange(len(rows), dtype=np.int32), pa.array(time))
     return Events(rows, events)
@@ -139,29 +184,11 @@ def _completions(columns: Mapping[str, Values], rows: int) -> Events:
     given, got = (columns.get(name, Values.absent(rows)) for name in ("argument", "answer"))
     asks = columns["f"].among(READS)
     events = {name: values for name, values in columns.items() if name not in ANSWERED}
-    events |= {"kind": _kinds(columns, rows), "time_ns": columns["end"]}
+    events |= {"kind": columns["outcome"], "time_ns": columns["end"]}
     events["value"] = given.only(~asks).or_else(got.only(~columns["f"].among(("write", "put"))))
-    order = order_by(_numbers(columns["end"]))
+    end = numbers(columns["end"])
+    order = order_by(end, np.arange(rows) * _direction(end))
     return Events(order, {name: values.take(order) for name, values in events.items()})
-
-
-def _kinds(columns: Mapping[str, Values], rows: int) -> Values:
-    """Returns how each operation ended. A read without a recorded result counts as `info`."""
-    outcome = columns.get("outcome")
-    kinds = Values.constant("ok", rows)
-    if outcome is not None:
-        kinds = outcome.map(
-            lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info")
-        ).or_else(kinds)
-    if "answer" in columns:
-        return kinds
-    silent = columns["f"].among(READS) & kinds.among(("ok",))
-    return kinds.only(~silent).or_else(Values.constant("info", rows))
-
-
-def _numbers(values: Values) -> Int64:
-    """Returns each row's integer, or 0 if it is absent."""
-    return np.append(np.array(values.items, np.int64), 0)[values.codes]
 
 
 def _times(columns: Mapping[str, Values], resolutions: Mapping[str, int]) -> tuple[Values, Values, int]:
@@ -171,7 +198,6 @@ def _times(columns: Mapping[str, Values], resolutions: Mapping[str, int]) -> tup
     name = "start" if "start" in columns else "end"
     known, lasted = columns[name], columns["duration"]
     error_ns = resolutions[name] + resolutions["duration"]
-    other = _numbers(known) + (1 if name == "start" else -1) * _numbers(lasted)
-    codes = np.where(known.present & lasted.present, np.arange(len(other)), -1).astype(np.int32)
-    computed = Values(codes, pa.array(other))
+    other = numbers(known) + (1 if name == "start" else -1) * numbers(lasted)
+    computed = as_values(other, known.present & lasted.present)
     return (known, computed, error_ns) if name == "start" else (computed, known, error_ns)

@@ -7,7 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from functools import reduce
+from functools import partial, reduce
 from itertools import chain
 from pathlib import Path
 from typing import Any
@@ -30,14 +30,17 @@ from tracekit.formats.text import (
     strip_colours,
     wrong_format,
 )
-from tracekit.formats.times import nanoseconds, resolution
+from tracekit.formats.times import nanoseconds, resolution, zones_of
 from tracekit.formats.values import Values, are_int64, integers, label, number_or_text, parse, whole
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks
 from tracekit.history.canonical import json_text
+from tracekit.mappings.blanks import Blanks, Presence
 from tracekit.mappings.events import Events, operations_as_events
+from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.rows import Table, read_table
 from tracekit.mappings.templates import UNFITTED
+from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
 from tracekit.mappings.unmapped import clues_of, keep_understood, only_calls
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
@@ -81,7 +84,8 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
             )  # fmt: skip
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
-        return rejects.close(_apply(path, mapping, table, rejects), clues_of(mapping), by_line=False)
+        guesses = Guesses(mapping, partial(read_with, path, data=data))
+        return rejects.close(_apply(path, guesses, table, rejects), clues_of(mapping), by_line=False)
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
@@ -89,28 +93,43 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
     from tracekit.mappings.span_rows import with_span_rows
 
     path = paths[0] if len(paths) == 1 else Path(", ".join(path.name for path in paths))
+    guesses = Guesses(mapping, partial(read_spans_with, paths))
     with collector_paused():
-        trace = with_span_rows(paths, mapping, lambda table, ledger: _apply(path, mapping, table, ledger))
+        trace = with_span_rows(paths, mapping, lambda table, ledger: _apply(path, guesses, table, ledger))
     assumed = ["no span was dropped by sampling"] + ["the files record one run (else: --separate)"] * (len(paths) > 1)
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 
-def _apply(path: Path, mapping: MappingFile, table: Table, rejects: Ledger) -> Trace:
+def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger) -> Trace:
+    mapping = guesses.mapping
     for source in mapping.sources:
         _require(path, mapping, source, table)
-    reader = _Reader(table, rejects)
-    events = [reader.events(sources, alone=len(mapping.events) == 1) for sources in mapping.events]
+    guesses.add_choices_of_draft()
+    reader = _Reader(table, rejects, guesses)
+    tables = [reader.calls_or_events(sources) for sources in (*mapping.events, mapping.operation) if sources]
+    Timeline(tables, reader.zones, rejects.line_of(table.lines), guesses).settle()
+    events = [
+        _events(columns, sources, alone=len(mapping.events) == 1)
+        for columns, sources in zip(tables, mapping.events, strict=False)
+    ]
     if events and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
     if mapping.operation:
         events.append(
             only_calls(
-                reader.columns(mapping.operation), table,
-                lambda columns, calls: operations_as_events(columns, reader.resolutions, calls, rejects),
+                tables[-1], table,
+                lambda columns, calls: operations_as_events(columns, reader.resolutions, calls, rejects, guesses),
             )
         )  # fmt: skip
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
-    return _trace(path, mapping, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
+    return _trace(path, guesses, reader, every.by_time() if len(events) > 1 and not mapping.one_recorder else every)
+
+
+def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: bool) -> Events:
+    """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
+    places = np.flatnonzero(alone | (columns["process"].present & columns["kind"].present))
+    events = Events(places, {target: values.take(places) for target, values in columns.items()})
+    return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
 
 def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]:
@@ -194,18 +213,22 @@ def kind_like(word: str) -> str | None:
 class _Reader:
     """Computes the trace's columns from a table, and records the values that do not fit as skipped."""
 
-    def __init__(self, table: Table, rejects: Rejects) -> None:
-        self.table, self.rejects = table, rejects
+    def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
+        self.table, self.rejects, self.guesses = table, rejects, guesses
         self.assumed: list[str] = []
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
+        self.zones: set[int | None] = set()
+        self.presence: dict[str, Presence] = {}
 
-    def events(self, sources: Sequence[Source], *, alone: bool) -> Events:
-        """Returns the events of an [event] table. Unless it is `alone`, rows without a process or kind are omitted."""
+    def calls_or_events(self, sources: Sequence[Source]) -> dict[str, Values]:
+        """Returns the columns of one table of the mapping. Calls that lack a value are not understood."""
+        assert self.guesses is not None, "a whole mapping is being applied"
+        self.presence = {}
         columns = self.columns(sources)
-        rows = np.ones(len(self.table), np.bool_) if alone else columns["process"].present & columns["kind"].present
-        places = np.flatnonzero(rows)
-        events = Events(places, {target: values.take(places) for target, values in columns.items()})
-        return reduce(Events.for_each, [source.target for source in sources if source.each], events)
+        blanks = Blanks(self.table, self.presence, self.rejects, self.guesses)
+        if sources is self.guesses.mapping.operation:
+            return blanks.of_operations(columns)
+        return blanks.of_events(columns) if "f" in columns and "txn" not in columns else columns
 
     def columns(self, sources: Sequence[Source]) -> dict[str, Values]:
         """Returns the log's values by column of the trace."""
@@ -221,6 +244,7 @@ class _Reader:
     def read(self, source: Source) -> Values:
         """Computes one source, applying its options in the order in which the page on mappings lists them."""
         values = self.select(source)
+        applies, found = np.ones(len(values), np.bool_), values.present
         if source.pattern is not None:
             cut = source.pattern.extract(pa.array(values.labels, pa.string())).to_pylist()
             values = Values.of(values.codes, [first_capture(groups) for groups in cut])
@@ -233,10 +257,12 @@ class _Reader:
         if source.absent is not None:
             values = values.or_else(Values.constant(source.absent, len(values)))
         for name, wanted in source.when.items():
-            values = values.only(self.table.column(name).matching(wanted))
+            applies &= self.table.column(name).matching(wanted)
         for name, unwanted in source.unless.items():
-            values = values.only(~self.table.column(name).matching(unwanted))
-        return self.convert_type(source, values)
+            applies &= ~self.table.column(name).matching(unwanted)
+        before = self.presence.get(source.target, Presence(applies, found & applies))
+        self.presence[source.target] = Presence(before.applies | applies, before.found | (found & applies))
+        return self.convert_type(source, values.only(applies))
 
     def select(self, source: Source) -> Values:
         if source.constant is not None:
@@ -286,10 +312,8 @@ class _Reader:
     def convert_type(self, source: Source, values: Values) -> Values:
         """Converts the values to the type that the trace requires."""
         target = source.target
-        if target in TIME_TARGETS or source.unit != "ns":
-            step = resolution(values, source.unit) if source.constant is None else 1
-            self.resolutions[target] = max(step, self.resolutions.get(target, 1))
-            return self.replace_values(source, values, nanoseconds(values, source.unit), "not a time")
+        if target in TIME_TARGETS or source.unit not in ("", "ns"):
+            return self.convert_times(source, values)
         wanted = _type(target)
         if target in ("process", "kind", "f"):
             wanted = Type.TEXT
@@ -299,6 +323,17 @@ class _Reader:
             return Values(values.codes, numbers)
         convert = _clock if target == "vclock" else _CONVERT[wanted]
         return self.transform(source, values, convert, f"not of type {wanted}")
+
+    def convert_times(self, source: Source, values: Values) -> Values:
+        target, unit = source.target, source.unit or "ns"
+        step = resolution(values, unit) if source.constant is None else 1
+        self.resolutions[target] = max(step, self.resolutions.get(target, 1))
+        if target in INSTANTS:
+            self.zones |= zones_of(values, unit)
+        if self.guesses:
+            guess_unit(source, values, self.guesses)
+        zone = self.guesses.mapping.zone if self.guesses and target in INSTANTS else None
+        return self.replace_values(source, values, nanoseconds(values, unit, zone), "not a time")
 
     def carry_forward(self, source: Source, values: Values, process: Values | None) -> Values:
         """Fills each row without a value from the previous row of its process.
@@ -404,14 +439,14 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
 }
 
 
-def _trace(path: Path, mapping: MappingFile, reader: _Reader, events: Events) -> Trace:
-    rows = events.rows
+def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Trace:
+    mapping, rows = guesses.mapping, events.rows
     columns: dict[str, AnyColumn] = {
         "source": constant(path.name, len(rows)), "line": Column(reader.rejects.line_of(reader.table.lines[rows])),
     }  # fmt: skip
     if mapping.layout.kind == "spans":
         columns["source"] = _column("source", reader.table.column("span.source").take(rows), typed=True, appends=False)
-    processes, inferred = mapping.processes, (*reader.assumed, *events.assumed)
+    processes, inferred = mapping.processes, (*guesses.made, *reader.assumed, *events.assumed)
     if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
         inferred += ("messages that fit no template of the mapping matter only if they look like events (assumed)",)
     appends = "f" in events.columns and "append" in events.columns["f"].labels

@@ -6,25 +6,29 @@
 from __future__ import annotations
 
 import codecs
+import datetime
 import json
 import re
 import tomllib
-from collections.abc import Iterator, Mapping
-from dataclasses import field, replace
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import field, fields, replace
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.nesting import NestingError, parse_shallow
 from tracekit.errors import TracekitError, nearest
-from tracekit.formats.times import UNITS
+from tracekit.formats.times import UNITS, parse_zone
 from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
-from tracekit.trace.schema import REQUIRED
+from tracekit.trace.schema import FIELD, REQUIRED
+from tracekit.vocabulary.near_misses import near_miss
 
-TOP = ("absent", "csv", "drafted", "encoding", "event", "ignore", "one_recorder", "only", "operation", "run",
-       "spans", "templates", "text")  # fmt: skip
+TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
+       "operation", "run", "sequential", "spans", "templates", "text", "zone")  # fmt: skip
 LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
@@ -33,10 +37,15 @@ SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
 ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'
 OPTIONS = (
-    "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "optional",
-    "pattern", "unit", "unless", "values", "when",
+    "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "nil",
+    "optional", "pattern", "unit", "unless", "values", "when",
 )  # fmt: skip
 ORIGINS = ("column", "constant", "join", "list")
+TABLE_KEYS = {
+    "text": ("pattern", "ignore"),
+    "csv": ("delimiter", "columns"),
+    "run": (*(entry.name for entry in fields(Run) if entry.name != "other"), "processes"),
+}
 RESERVED = ("source", "line", "txn")
 """The columns that a mapping cannot fill, because the reader fills them or such a log cannot express them."""
 OPERATION = ("process", "f", "key", "argument", "answer", "outcome", "start", "end", "duration", "transaction")
@@ -54,6 +63,8 @@ class Source:
         are none, `constant` is.
     members: columns whose values form a list, as an alternative to `columns`.
     bits: the first and the last bit to keep.
+    unit: of times. If it is empty, they are in ns.
+    nil: whether a row without a value means nil, if the mapping says so.
     """
 
     target: str
@@ -73,8 +84,9 @@ class Source:
     each: bool = False
     absent: Any = None
     carry: bool = False
-    unit: str = "ns"
+    unit: str = ""
     optional: bool = False
+    nil: bool | None = None
 
     @property
     def paths(self) -> Iterator[str]:
@@ -83,6 +95,25 @@ class Source:
             yield from braces(column)[1::2] or [column]
         yield from self.when
         yield from self.unless
+
+
+@immutable_value
+class OtherReading:
+    """An `unsure` or `unread` line that names another reading of a target.
+
+    sources: what the target would come from. Without any, the reading cannot be tried.
+    """
+
+    sort: str
+    target: str
+    reading: str
+    evidence: str
+    sources: tuple[Source, ...] = ()
+
+    @property
+    def key(self) -> str:
+        """The key of the line in the mapping."""
+        return f'{self.sort}."{self.target}"' if "." in self.target else f"{self.sort}.{self.target}"
 
 
 def braces(text: str) -> list[str]:
@@ -148,6 +179,9 @@ class MappingFile:
     one_recorder: whether line order is event order, even if the lines have times.
     drafted: whether tracekit drafted the mapping, and nobody has confirmed it.
     harmless: the shapes of lines that do not matter if they are not understood.
+    date, zone: the day of the first line and the UTC offset in ns, for times that lack them.
+    in_order: whether the lines are in time order. sequential: whether a process makes one call at a time. Both are
+        None unless the mapping says.
     """
 
     path: Path
@@ -159,11 +193,21 @@ class MappingFile:
     one_recorder: bool = False
     drafted: bool = False
     harmless: tuple[str, ...] = field(default=(), kw_only=True)
+    other_readings: tuple[OtherReading, ...] = ()
+    date: datetime.date | None = None
+    zone: int | None = None
+    in_order: bool | None = None
+    sequential: bool | None = None
 
     @property
     def name(self) -> str:
         """What messages call the mapping. One that ships with tracekit has the name of its format."""
         return self.path.stem if self.path.parent == LIBRARY else self.path.name
+
+    @property
+    def title(self) -> str:
+        """What advice calls the mapping."""
+        return _title(self.path)
 
     @property
     def sources(self) -> tuple[Source, ...]:
@@ -196,6 +240,10 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
     except ValueError as error:
         raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
     return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
+
+
+def _title(path: Path) -> str:
+    return "the draft (`tracekit convert --infer` saves it)" if path == UNSAVED else path.name
 
 
 def at(path: Path, line: int, text: str) -> str:
@@ -257,29 +305,82 @@ class _Parser:
             if not {"process", "start", "duration", "transaction"} & operation.keys():
                 operation.setdefault("unsure", {"process": ONE_CLIENT})
             operation.setdefault("process", "@file")
-        run = run | {sort: self.questions(sort, [*tables, operation or {}]) for sort in ("unsure", "unread")}
+        self.check_spelling(raw)
+        others = list[OtherReading]()
+        run = run | {sort: self.questions(sort, [*tables, operation or {}], others) for sort in ("unsure", "unread")}
+        if misspelled := self.misspelled(operation or {}):
+            run = run | {sort: [*run[sort], *misspelled] for sort in ("unsure", "unread")}
         processes = self.texts("processes", run.pop("processes", []))
-        one, drafted = self.flag("one_recorder", raw), self.flag("drafted", raw)
         layout, events, calls = self.layout(raw), tuple(map(self.sources, tables)), self.sources(operation or {})
         return MappingFile(
             self.path, replace(layout, keep_colours=self.keep_colours), events, calls,
-            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, one, drafted, harmless=harmless,
+            Run.from_json(json.dumps(run), f"{self.path}, [run]"), processes, bool(self.flag("one_recorder", raw)),
+            drafted=bool(self.flag("drafted", raw)), other_readings=tuple(others), date=self.date(raw.get("date")),
+            zone=self.zone(raw.get("zone")), in_order=self.flag("in_order", raw),
+            sequential=self.flag("sequential", raw), harmless=harmless,
         )  # fmt: skip
 
-    def flag(self, key: str, table: Mapping[str, Any]) -> bool:
-        value = table.get(key, False)
-        if not isinstance(value, bool):
+    def flag(self, key: str, table: Mapping[str, Any]) -> bool | None:
+        value = table.get(key)
+        if not isinstance(value, bool | None):
             raise self.invalid(key, value, "true or false")
         return value
 
-    def questions(self, sort: str, tables: list[dict[str, Any]]) -> list[str]:
-        """Removes a draft's open questions from its tables, and returns them with their locations."""
+    def date(self, value: Any) -> datetime.date | None:
+        if value is None:
+            return None
+        with suppress(ValueError, TypeError):
+            if 1900 <= (day := datetime.date.fromisoformat(value)).year <= 2100:
+                return day
+        raise self.invalid("date", value, 'a day, such as "2026-03-01"')
+
+    def zone(self, value: Any) -> int | None:
+        offset = None if value is None else parse_zone(str(value))
+        if offset is None and value is not None:
+            raise self.invalid("zone", value, 'an offset from UTC, such as "+01:00"')
+        return offset
+
+    def check_spelling(self, raw: Mapping[str, Any]) -> None:
+        """Refuses near misses in the tables that tolerate keys of the user's own."""
+        for name, known in TABLE_KEYS.items():
+            table = raw[name] if isinstance(raw.get(name), dict) else {}
+            for key in table:
+                if key not in known and (meant := near_miss(key, known)) and meant not in table:
+                    raise self.unknown(f"[{name}] has no entry", key, self.at(key), known)
+
+    def misspelled(self, operation: Mapping[str, Any]) -> list[str]:
+        """Asks about each column of the user's own whose name is almost that of a missing part of an operation."""
+        missing = [
+            part for part in OPERATION if part not in operation or (part, operation[part]) == ("process", "@file")
+        ]
+        return [
+            f"{self.at(key)}: an operation has no part `{key}`. Write `{meant}`, or choose a name that is less alike."
+            for key in operation
+            if key not in (*OPERATION, *FIELD) and (meant := near_miss(key, missing) or _almost_key(key, missing))
+        ]
+
+    def questions(self, sort: str, tables: list[dict[str, Any]], others: list[OtherReading]) -> list[str]:
+        """Removes a draft's open questions from its tables, and returns them with their locations.
+
+        others: receives the entries that name another reading in place of asking.
+        """
         questions = []
         for entries in (table.pop(sort, {}) for table in tables):
             if not isinstance(entries, dict):
                 raise self.invalid(sort, entries, f'{sort}.key = "a question"')
-            questions += [f"{self.path.name} ({sort}.{target}): {text}" for target, text in entries.items()]
+            for target, entry in entries.items():
+                readings = entry if isinstance(entry, list) else [entry]
+                if all(isinstance(reading, dict) and "if" in reading for reading in readings):
+                    others += [self.other_reading(sort, target, reading) for reading in readings]
+                else:
+                    questions.append(f"{_title(self.path)} ({sort}.{target}): {entry}")
         return questions
+
+    def other_reading(self, sort: str, target: str, entry: Mapping[str, Any]) -> OtherReading:
+        if entry.keys() - {"then"} != {"if", "because"}:
+            raise self.invalid(f"{sort}.{target}", entry, '{ if = "...", because = "...", then = SOURCE }')
+        sources = self.sources({target: entry["then"]}) if "then" in entry else ()
+        return OtherReading(sort, target, str(entry["if"]), str(entry["because"]), sources)
 
     def require(self, table: dict[str, Any], name: str, *required: str) -> None:
         for target in required:
@@ -384,7 +485,7 @@ class _Parser:
         columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
         if joined:
             columns = (":".join(f"{{{column}}}" for column in joined),)
-        values, when, unit = value.get("values"), value.get("when", {}), value.get("unit", "ns")
+        values, when, unit = value.get("values"), value.get("when", {}), value.get("unit", "")
         if not (columns or members or "constant" in value):
             raise self.invalid(target, value, "at least one column")
         if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
@@ -398,6 +499,7 @@ class _Parser:
             when=self.condition(target, when), unless=self.condition(target, value.get("unless", {})),
             absent=value.get("absent"), each=bool(value.get("each")),
             carry=bool(value.get("carry")), unit=unit, optional=bool(value.get("optional")),
+            nil=self.flag("nil", value),
         )  # fmt: skip
 
     def number(self, target: str, value: Any, least: int, most: int) -> int | None:
@@ -414,6 +516,11 @@ class _Parser:
         return first, last
 
 
+def _almost_key(name: str, missing: Sequence[str]) -> str | None:
+    """Finds a slip in the word `key`, which is too short for `near_miss`."""
+    return "key" if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65) else None
+
+
 def _pop_harmless(value: Any) -> Iterator[str]:
     """Removes the lines ``harmless.'shape' = true`` and yields their shapes. They may be in any table."""
     if isinstance(value, dict):
@@ -425,4 +532,4 @@ def _pop_harmless(value: Any) -> Iterator[str]:
 
 
 def _is_unit(unit: Any) -> bool:
-    return isinstance(unit, str) and (unit in UNITS or "%" in unit)
+    return isinstance(unit, str) and (not unit or unit in UNITS or "%" in unit)

@@ -32,6 +32,7 @@ from tracekit.mappings.templates import MEANING
 
 EMPTY_RESULT = re.compile(r"(?i)\b(?:404|nil|null|none|miss|not.?found)\b")
 """In the line of a read, this shows that it has a result even though no column has a value."""
+SWEEPING = re.compile("(?i)" + "|".join(word_list("sweeping_calls")))
 
 
 def calls(log: LogColumns) -> Tables | None:
@@ -92,7 +93,8 @@ def queue(log: LogColumns) -> Tables | None:
         taken, confirmed = (log.labels(member, log.meant(word)) for word in ("dequeue", "confirm"))
         if taken <= confirmed:
             names["confirm"] = names.pop("enqueue")
-    log.only[MEANING] = list(names)
+    if unused := [word for word in log.words(MEANING) if word not in names]:
+        log.ignore[MEANING] = unused
     taking, member = log.meant("dequeue"), log.take(member)
     consumers = [log.file, *log.actors(taking, "client", "process")[:1]] if taking.any() else []
     tables = _Calls(log, MEANING, names, member).tables()
@@ -154,7 +156,8 @@ class _Calls:
         keyed = self.rows() & ~self.rows(*BOUNDS)
         key = log.take(log.covering(keyed, "key", share=1 if self.member else 0.45) or self.unnamed_key())
         process = log.process(rows, "client", "process", threads=True)
-        self.ignore_other_lines(key, op)
+        self.ignore_idle_calls(key)
+        log.needed.add(op or self.f)
         outcome = self.outcome(phase)
         key, arguments, answers = self.values(key)
         known = {word: "write" if name == "delete" else name for word, name in self.names.items() if word != name}
@@ -170,7 +173,10 @@ class _Calls:
             answers = [{"join": [key, number]} if key else {"column": number}]
         checkable = bool(answers) or not (self.words(*ANSWERED) or log.templates or len(times) + bool(phase) < 2)
         if phase or not (times or self.transaction):
-            lines += assignment("kind", outcome if phase else [*outcome, {"constant": "ok"}]) + log.line("op", op)
+            kinds = outcome if phase else [*outcome, {"constant": "ok"}]
+            if not log.present(op or self.f).all():  # other lines are not calls
+                kinds = [kind | {"when": {op or self.f: "*"} | kind.get("when", {})} for kind in kinds]
+            lines += assignment("kind", kinds) + log.line("op", op)
             plain = [answer["column"] for answer in answers if "column" in answer and "unless" not in answer]
             arguments = [argument for argument in arguments if argument.get("column") not in plain]
             lines += assignment("value", [*arguments, *answers]) + log.time("time_ns", times.get("end"))
@@ -230,14 +236,13 @@ class _Calls:
                 shares[path] = sum(hits) / len(hits)
         return max((path for path in shares if shares[path] > 0.9), key=shares.__getitem__, default=None)
 
-    def ignore_other_lines(self, key: str | None, op: str | None) -> None:
-        """Ignores lines that are no calls, and unknown calls that touch no key, such as health checks."""
+    def ignore_idle_calls(self, key: str | None) -> None:
+        """Ignores unknown calls that touch no key, such as health checks, unless they may touch all keys."""
         log, column = self.log, self.log.table.column(self.f)
         idle = [w for w in self.names if key and not meaning(w, CALLS) and not log.labels(key, column.among([w]))]
+        idle = [word for word in idle if not SWEEPING.search(word)]
         if idle and self.f != MEANING:
             log.ignore[self.f] = idle
-        if not log.present(op or self.f).all():
-            log.only.setdefault(op or self.f, ["*"])
 
     def times(self) -> dict[str, str]:
         """Returns the columns for two of start, end and duration, or for the end alone."""
@@ -316,7 +321,14 @@ class _Calls:
         log, sources = self.log, list[dict[str, Any]]()
         if error := log.take(log.named("error", [p for p in log.free() if not log.present(p)[self.rows()].all()])):
             fine = {text: "ok" for text in log.words(error) if MISSING.fullmatch(text) or not text}
-            sources.append(log.source(error, values=fine, default="info"))
+            sources.append(
+                log.source(
+                    error,
+                    values=fine,
+                    default="info",
+                    absent=None if self.statuses or phase or self.f == MEANING else "ok",
+                )
+            )
         elif not self.statuses and (level := log.named("level")):
             errors = [word for word in log.words(level) if word.lower() in word_list("error_levels")]
             sources += [{"constant": "info", "when": {log.take(level): errors}}] if errors else []
@@ -331,7 +343,10 @@ class _Calls:
             if (self.rows("write", "cas") & log.table.column(status).among(absent)).any():
                 sources.append({"constant": "fail", "when": {self.f: self.words("write", "cas"), status: absent}})
             other = not phase and not mixed and not log.present(status)[self.rows()].all()
-            sources.append(log.source(status, values=known, default="ok" if mixed else "info"))
+            if mixed:  # an unknown outcome stays as it is, so that it is reported
+                changes = sorted(log.labels(status, self.rows("write", "cas")))
+                known |= {text: text for text in changes if text.isalpha() and text not in known}
+            sources.append(log.source(status, values=known, **{"default": "ok"} if mixed else {"keep": True}))
             sources[-1] |= {"absent": "info"} if other and self.f != MEANING else {}
         log.used |= {path for path in self.statuses if not self.is_mixed(path)}
         if phase == self.f != MEANING and not any(_phase(word) == "invoke" for word in self.names):
@@ -389,6 +404,9 @@ class _Calls:
 
 
 def _phase(text: str) -> str:
-    """Returns the kind of event that a phrase stands for. ``request completed`` is not a request."""
+    """Returns the kind of event that a phrase stands for. ``request completed`` is not a request.
+
+    An unknown phrase is returned as it is, so that its lines are reported.
+    """
     kinds = {KINDS.get(word) for word in split_words(text)}
-    return next((kind for kind in ("info", "fail", "ok", "invoke") if kind in kinds), "info")
+    return next((kind for kind in ("info", "fail", "ok", "invoke") if kind in kinds), text)

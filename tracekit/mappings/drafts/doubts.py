@@ -5,20 +5,22 @@ A real fault in the system affects a few lines. A wrong guess affects most of th
 
 from __future__ import annotations
 
-import re
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from statistics import median
-from typing import NamedTuple
+from itertools import pairwise
+from statistics import fmean, median
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from tracekit.base.words import clean
+from tracekit.formats.times import UNITS
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, rank, word_list, words
+from tracekit.mappings.drafts.guesses import CALLS, SUBJECTS, TIMELESS, rank, split_words, word_list, words
 from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, LogColumns, as_key, inline
+from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import mapped_columns
 from tracekit.mappings.mapping import MappingFile
 from tracekit.mappings.statements import BOUNDS
@@ -29,7 +31,8 @@ Strings = Sequence[str | None]
 SAMPLE, STATES = 5000, 6
 BOTH = ("unsure", "unread")
 OTHER_END = {"start": "end", "end": "start"}
-CLIENT = re.compile(r"(?i)client|thread|worker|session|conn|proc|\b[cptw]\d")
+SLOW_NS = 200 * UNITS["ms"]
+"""If a typical call would take this long, its duration may be in a smaller unit."""
 MEASURES = word_list("measures")
 OBJECTS = ("lock.name", "partition.name", "commit.txn", "smr.index", "raft.term")
 """The fields by which the rules of a protocol group events."""
@@ -39,11 +42,12 @@ class Doubt(NamedTuple):
     """A question about the draft's line for `target`.
 
     sort: "unsure" if a reported violation may be false, or "unread" if a violation may be missed.
+    question: a sentence, or other readings to try.
     """
 
     sort: str
     target: str
-    question: str
+    question: str | list[dict[str, Any]]
 
 
 def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list[str]:
@@ -53,7 +57,8 @@ def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list
     doubts = {(doubt.sort, doubt.target): doubt for doubt in trial.doubts()}
     for sort, target, question in doubts.values():
         ends = (k for k, line in enumerate([*lines, ""]) if not line or line.startswith(f"{as_key(target)} ="))
-        lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(clean(question))}")
+        entry = clean(question) if isinstance(question, str) else question if len(question) > 1 else question[0]
+        lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}")
     if doubts:
         lines.insert(table, "# Answer each line `unsure` or `unread`, then delete it. It can make a verdict unknown.")
     return lines
@@ -63,6 +68,11 @@ def _is_determined(cells: Strings, rows: Sequence[int], *causes: Strings) -> boo
     """Whether rows that agree in the columns `causes` also agree in `cells`."""
     pairs = {(tuple(cause[k] for cause in causes), cells[k]) for k in rows}
     return len(pairs) == len(dict(pairs))
+
+
+def _in_unit(path: str, unit: str, evidence: str) -> dict[str, Any]:
+    """Returns the reading in which a column has another unit."""
+    return {"if": clean(f"`{path}` is in {unit}"), "because": evidence, "then": {"column": path, "unit": unit}}
 
 
 class _Trial:
@@ -75,6 +85,7 @@ class _Trial:
     def __init__(self, mapping: MappingFile, log: LogColumns) -> None:
         self.mapping, self.log = mapping, log
         wanted = [~log.present(None), *(log.table.column(path).matching(some) for path, some in log.only.items())]
+        wanted += [log.present(path) for path in log.needed]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
         kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]  # per file
@@ -102,16 +113,15 @@ class _Trial:
             yield from (
                 *self.clients(),
                 *self.times(),
+                *self.units(),
                 *self.outcomes(),
                 *self.keys(),
                 *self.values(),
                 *self.statements(),
             )
         elif target := next((target for target in OBJECTS if self.events(target)), None):
-            yield from (*self.processes(), *self.scopes(target), *self.locks())
-        elif self.where("kind", "send", "receive") and not any(
-            "." in target or target in ("lamport", "vclock") for target in self.targets
-        ):
+            yield from (*self.processes(), *self.scopes(target), *self.locks(), *self.leases())
+        elif not any("." in target for target in self.targets):
             yield from self.messages()
 
     def sources(self, target: str) -> list[str]:
@@ -191,6 +201,49 @@ class _Trial:
             yield Doubt(
                 "unsure", target, f"Is this time really the `{target}` of a call, or its `{OTHER_END[target]}`?"
             )
+
+    def units(self) -> Iterator[Doubt]:
+        """A unit that the log does not give decides how long calls are. Other units may fit the calls as well."""
+        stamp = "start" if "start" in self.targets else "end"
+        if "duration" not in self.targets:
+            return
+        crowded = self.overlaps(stamp, 1) > 0.25
+        for target, sign in (("duration", 1), (stamp, -1)):
+            (path,) = self.sources(target)
+            if not self.log.has_guessed_unit(path):
+                continue
+            chosen, took, others = self.log.units[path], [int(text) for text in self.of["duration"] if text], []
+            for unit in ("ns", "us", "ms", "s"):
+                scale = (UNITS[unit] / UNITS[chosen]) ** sign
+                if round(scale) == 1000 and not self.overlaps(stamp, scale):
+                    others.append(_in_unit(path, unit, "the calls would still fit between each other"))
+                elif scale < 1 and crowded and not self.is_anonymous and self.overlaps(stamp, scale * 1000) > 0.25:
+                    others.append(_in_unit(path, unit, "the calls of one process overlap"))
+                elif round(1 / scale) == 1000 and sign > 0 and median(took or [0]) >= SLOW_NS:
+                    others.append(_in_unit(path, unit, "the calls would be slow"))
+            if others:
+                yield Doubt("unsure", target, others)
+
+    def overlaps(self, stamp: str, scale: float) -> float:
+        """Returns the share of calls that overlap the previous one of their process, if durations are scaled."""
+        rows = [k for k in self.rows if self.of[stamp][k] and self.of["duration"][k]]
+        calls = sorted(
+            (self.of["process"][k], int(self.of[stamp][k] or 0), int(self.of["duration"][k] or 0)) for k in rows
+        )
+        pairs = [(a, b) for a, b in pairwise(calls) if a[0] == b[0] and a[1] < b[1]]
+        return fmean([(a if stamp == "start" else b)[2] * scale > 1.5 * (b[1] - a[1]) for a, b in pairs] or [scale > 1])
+
+    def leases(self) -> Iterator[Doubt]:
+        """A lease is compared with times, so both units matter."""
+        if not (leases := self.sources("lock.lease_ns")):
+            return
+        if any(map(self.log.has_guessed_unit, self.sources("time_ns"))):
+            for sort in BOTH:
+                yield Doubt(sort, "time_ns", "Leases are compared with these times. Is their unit right?")
+            return
+        is_long = any(int(text) >= 100 * UNITS["s"] for text in self.of["lock.lease_ns"] if text)
+        if is_long and self.log.has_guessed_unit(leases[0]) and self.log.units[leases[0]] == "s":
+            yield Doubt("unsure", "lock.lease_ns", [_in_unit(leases[0], "ms", "the leases would last minutes")])
 
     def reads_of_the_future(self, target: str, taken_as: str) -> int:
         """Counts the reads that end before their write starts, if a line's time is taken as its start or end."""
@@ -278,7 +331,20 @@ class _Trial:
             yield Doubt("unread", "name", "A process releases a lock that it never got. Does another message grant it?")
 
     def messages(self) -> Iterator[Doubt]:
-        """A log is seldom only about the delivery of messages."""
-        if self.skips_values or self.where("kind", "internal"):
+        """A log is seldom only about its clocks and the delivery of messages."""
+        has_clocks = bool(self.targets & {"lamport", "vclock"})
+        if not (has_clocks or self.where("kind", "send", "receive")):
+            return
+        if subject := self.other_subject():
+            question = f"The log seems to be about {subject}, but only clocks and messages are checked. Map its fields."
+            yield Doubt("unread", "kind", question)
+        elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
             question = "Only sends and receives are checked. Are there clocks, or fields of a protocol? Map them."
             yield Doubt("unread", "kind", question)
+
+    def other_subject(self) -> str | None:
+        """Returns what the log's words show it to be about, if that is something that has checks of its own."""
+        texts = self.log.table.texts
+        lines = texts[:SAMPLE].to_pylist() + texts[SAMPLE :: len(texts) // SAMPLE + 1].to_pylist()
+        used = {word for line in lines for word in split_words(line)}
+        return next((name for name, lists in SUBJECTS.items() if all(used & {*some.split()} for some in lists)), None)

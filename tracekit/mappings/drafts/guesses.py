@@ -18,6 +18,9 @@ def _meanings(table: str) -> Mapping[str, str]:
 COLUMNS: Mapping[str, str] = WORDS["columns"]
 """For each role, the names of columns that may have it, most likely first."""
 
+SUBJECTS: Mapping[str, list[str]] = WORDS["subjects"]
+"""What a log may be about. It is, if it has a word from each list."""
+
 KINDS = _meanings("kinds")
 CALLS = _meanings("calls")
 ANSWERED = ("read", "dequeue", "generate")
@@ -47,6 +50,24 @@ MISSING = re.compile(r"(?i)404|\W?(?:nil|null|none|empty|miss(?:ing)?|.*not.?fou
 _ENTRY = r"\W?[\w.-]+\W?[:=] ?\d+"
 CLOCK = rf"\{{{_ENTRY}\}}|[\[(<{{] ?(?:{_ENTRY}(?:, ?{_ENTRY})+|\d+(?:(?:, ?| )\d+)+) ?[\])}}>]"
 """Matches the ways in which people print vector clocks."""
+
+
+_OPENING = re.compile(r"""[A-Z]\w*(?:[{\[]|\((?=[^()]*[=:]))|\w\{|(?<=[^\s{])[ &]*\{(?=\s*[A-Za-z_]\w*[=:])""")
+_BRACKET = re.compile(r"[{\[(]|(?P<closing>[}\])])")
+
+
+def printed_structures(text: str) -> list[range]:
+    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or ``Vote { term: 3 }``."""
+    structures: list[range] = []
+    while opening := _OPENING.search(text, structures[-1].stop if structures else 0):
+        depth, end = 1, len(text)
+        for bracket in _BRACKET.finditer(text, opening.end()):
+            depth += -1 if bracket["closing"] else 1
+            if not depth:
+                end = bracket.start()
+                break
+        structures.append(range(opening.end(), end))
+    return structures
 
 
 MAX_PARTS = 3
@@ -128,6 +149,11 @@ TIMES = (
     (r"1[2-9]\d{14}", "us"), (r"1[2-9]\d{17}", "ns"),
 )  # fmt: skip
 """The formats of times, each with the `unit` that a mapping uses for it."""
+
+
+def is_since_1970(number: str) -> bool:
+    """Whether the size of a number shows that it is a recent time, and thus its unit."""
+    return any(re.fullmatch(expression, number) for expression, _ in TIMES)
 
 
 def unit_of(path: str, texts: Iterable[str]) -> str | None:

@@ -23,7 +23,6 @@ from tracekit.formats.text import (
     collector_paused,
     first_line,
     is_binary,
-    numbered_lines,
     read_bytes,
     strip_colours,
 )
@@ -37,10 +36,9 @@ from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
 from tracekit.mappings.rows import DELIMITERS, FILE, MAX_TITLE_LINES, PAIRS, PATH, Table, read_table, stem
 from tracekit.mappings.shipped import FORMATS
-from tracekit.mappings.templates import compile_template
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import SkipKind, Trace, skip_kind
+from tracekit.trace.trace import SkipKind, Trace
 from tracekit.vocabulary import summarize
 
 MAX_BYTES = 1 << 24
@@ -157,16 +155,12 @@ def _no_draft(path: Path, found: str) -> TracekitError:
 
 def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
     """Puts comments above the mapping that say how it reads the logs."""
-    understood = sum(len(np.unique(line.values)) for trace in traces if (line := trace.get("line")) is not None)
-    missed = [aside for trace in traces for aside in trace.set_aside.first]
-    missed = [aside for aside in missed if skip_kind(aside.reason) is not SkipKind.IGNORED]
-    of_fields = {aside.reason for aside in missed if aside.field}  # skipped fields do not count as skipped rows
-    total = understood + sum(
-        number
-        for trace in traces
-        for reason, number in trace.set_aside.counts.items()
-        if reason not in of_fields and skip_kind(reason) is not SkipKind.IGNORED
-    )
+    accounts = [account for trace in traces for account in trace.accounts]
+    layout = parse_mapping(body, UNSAVED).layout
+    understood = sum(account.used - (layout.kind == "csv" and not layout.columns) for account in accounts)
+    ignored = sum(trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
+    total = understood + ignored + sum(account.not_understood for account in accounts)
+    missed = sorted((shape for account in accounts for shape in account.shapes), key=lambda shape: not shape.fields)
     processes = [name for trace in traces for name in trace.processes]
     apart = len(set(processes)) == len(processes)
     names = listed([path.name for path in paths])
@@ -179,7 +173,7 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
     if missed:
         comments += [
             "Not understood, such as",
-            *(f"  {aside.place}  {aside.reason}: {aside.text}" for aside in missed[:SHOWN]),
+            *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
         ]
     return Draft("\n".join([*(f"# {clean(line)}" for line in comments), "", body]), kind, understood, total, apart)
 
@@ -211,11 +205,11 @@ def _draft_tables(files: Sequence[Path], logs: Sequence[bytes]) -> Tables:
 
 def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str], paths: list[str]) -> Tables | None:
     """Drafts the whole mapping, assuming that the logs have this layout."""
-    layout, rejects = _parse_layout(written), Rejects("")
+    layout = _parse_layout(written)
     if layout.kind == "csv" and not layout.columns:  # keep only the first header
         logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
     data = b"\n".join(logs)
-    table = read_table(data, layout, files[0], paths, rejects)
+    table = read_table(data, layout, files[0], paths, Rejects(""))
     if not len(table):
         return None
     top = [DRAFTED, *_remove_absent(table)]
@@ -226,17 +220,12 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     tables, log = tables_of(LogColumns(table, columns, of, file))
-    if layout.kind == "jsonl" and any(aside.text.lstrip()[:1] != "{" for aside in rejects.first):
-        top.append("ignore = '^\\s*[^{\\s]'    # lines that are no JSON")
-    elif log.ignore and not any(line.startswith("ignore") for line in written):
-        top.append(f"ignore = {inline(log.ignore)}    # these calls touch no key")
-    if rejects.counts and layout.kind == "text":
-        idle = "" if _are_chatter(data, log) else "# "
-        written = [*written[:-1], f"{idle}ignore = '.'    # lines that the pattern does not match are no events", ""]
+    if log.ignore and not any(line.startswith("ignore") for line in written):
+        top.append(f"ignore = {inline(log.ignore)}    # these do not touch the data")
     if log.one_recorder:
         top.append("one_recorder = true    # the lines are in the order of their events")
-    if only := {name: "*" if words == ["*"] else words for name, words in log.only.items()}:
-        top.append(f"only = {inline(only)}    # other lines are ignored")
+    if log.only:
+        top.append(f"only = {inline(log.only)}    # the other groups are ignored")
     lines = [*top, "", *written, *tables.lines, *_list_unused(log, tables)]
     with suppress(TracekitError):  # reading the log with the draft will report it
         lines = with_doubts(lines, parse_mapping("\n".join(lines), UNSAVED), log)
@@ -258,14 +247,6 @@ def _list_unused(log: LogColumns, tables: Tables) -> list[str]:
     seen = {path: ", ".join(shorten(value, 20) for value in log.table.column(path).labels[:SHOWN]) for path in left[:8]}
     lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
     return ["", "# Columns that got no meaning:", *lines] if lines else []
-
-
-def _are_chatter(data: bytes, log: LogColumns) -> bool:
-    """Whether none of the lines that the pattern misses contains a meaningful message."""
-    read = set(log.table.lines.tolist())
-    others = [line.decode("utf-8", "replace") for k, line in numbered_lines(data) if k not in read]
-    anywhere = [compile_template(f"... {template.text}", template.meaning) for template in log.templates]
-    return bool(anywhere) and not any(t.expression.found_in(pa.array(others, pa.string())).any() for t in anywhere)
 
 
 def _remove_absent(table: Table) -> list[str]:

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
-from tracekit.mappings.drafts.guesses import UNIT_WORDS, meaning, rank, unit_of, words
+from tracekit.mappings.drafts.guesses import UNIT_WORDS, is_since_1970, meaning, rank, unit_of, words
 from tracekit.mappings.drafts.shapes import PROCESS
 from tracekit.mappings.mapped import count_values
 from tracekit.mappings.rows import FILE, Table
@@ -57,7 +57,8 @@ class LogColumns:
     log: shape (n,): the file that each row comes from.
     file: the column that tells the files apart.
     templates: those of the log's messages. They created the column `MEANING` and the columns of their slots.
-    only, ignore: by column, the values that select rows as events, or exclude them.
+    only, ignore: by column, the values that select rows, or exclude them. Rows that are not understood are in neither.
+    needed: the columns without which a row is not an event.
     one_recorder: whether line order is to count as event order.
     """
 
@@ -69,6 +70,7 @@ class LogColumns:
     used: set[str] = field(default_factory=set)
     only: dict[str, list[str]] = field(default_factory=dict)
     ignore: dict[str, list[str]] = field(default_factory=dict)
+    needed: set[str] = field(default_factory=set)
     one_recorder: bool = False
 
     def present(self, path: str | None) -> Bool:
@@ -142,6 +144,12 @@ class LogColumns:
                 units[path] = "s" if 0 < typical < 1 else "ms" if typical < 100_000 else "ns"
         return units
 
+    def has_guessed_unit(self, path: str) -> bool:
+        """Whether a column has plain numbers, and neither its name nor their size shows the unit."""
+        texts = self.table.column(path).labels[:FEW]
+        is_plain = all(re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts)
+        return path in self.units and is_plain and not UNIT_WORDS.keys() & words(path)[-1:]
+
     def time_column(self, role: str, rows: Bool) -> str | None:
         """Returns the column that has the start, end, duration or time of the given rows."""
         common = [path for path in self.free() if path in self.units and self.present(path)[rows].mean() > 0.6]
@@ -152,7 +160,10 @@ class LogColumns:
 
     def time(self, target: str, path: str | None) -> list[str]:
         """Writes the line for a time or a duration."""
-        return self.line(target, path, unit=self.units[path]) if path else []
+        if not path:
+            return []
+        note = [f"# The log does not give the unit of `{clean(path)}`, so {self.units[path]} is a guess."]
+        return (note if self.has_guessed_unit(path) else []) + self.line(target, path, unit=self.units[path])
 
     def actors(self, rows: Bool, *roles: str) -> list[str]:
         """Returns the columns that may say who acts in the given rows, judged by name and then by their values."""
@@ -197,8 +208,7 @@ class LogColumns:
             several = all(len(self.labels(path, rows)) > 1 for path in (*hosts[:1], thread))
             parts = [hosts[0], thread] if hosts and several and own in (hosts[0], thread) else parts
         for path in parts:
-            if self.take(path) != self.file and not self.present(path).all():
-                self.only[path] = ["*"]
+            self.needed.add(self.take(path))
         return self.line("process", parts[0]) if len(parts) == 1 else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
 
     def shared_object(self, first: Bool, second: Bool) -> str | None:
@@ -280,6 +290,8 @@ def inline(value: Any) -> str:
     """Formats a value as TOML on one line."""
     if isinstance(value, dict):
         return "{ " + ", ".join(f"{as_key(key)} = {inline(item)}" for key, item in value.items()) + " }"
+    if isinstance(value, list):
+        return f"[{', '.join(map(inline, value))}]"
     return json.dumps(value, ensure_ascii=False)
 
 

@@ -86,7 +86,7 @@ def _views(
             if MEANING in slots:
                 views.append((column, LogColumns(table, paths, log.log, log.file, templates, used)))
     yield from sorted(views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum()))
-    yield "", replace(log, used=set(log.used), only={}, ignore={})
+    yield "", replace(log, used=set(log.used), only={}, ignore={}, needed=set())
 
 
 def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tables | None:

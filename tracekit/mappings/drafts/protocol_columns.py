@@ -285,6 +285,9 @@ def lock(log: LogColumns) -> Fields | None:
         lines += log.line("lock.holder", holder)
     # A holder that outlives its lease is the bug to find, so leases count only if some locks are never released.
     if lease in log.units and grants.sum() > log.meant("lock.release", "lock.expire").sum():
+        if log.has_guessed_unit(lease):  # a lease lasts between a few seconds and a few minutes
+            digits = max(len(text.partition(".")[0]) for text in log.labels(lease, grants))
+            log.units[lease] = "s" if digits < 4 else "ms"
         lines += log.time("lock.lease_ns", lease)
     claims = ("lock.mutual-exclusion", *["lock.fencing"] * bool(token))
     return Fields(lines + mode + log.line("lock.token", token), rows, claims, clients=True)
@@ -309,10 +312,8 @@ def jobs(log: LogColumns) -> Fields | None:
     pairs = np.unique(np.stack([column.codes, log.log, *workers[:1]])[:, rows], axis=1)
     if len(pairs.T) >= 2 * len(column.labels) and all(text.isdecimal() and len(text) < 3 for text in column.labels):
         return None  # small numbers that several workers share may be each worker's own counter
-    log.only[job] = ["*"]
-    return Fields(
-        log.line("name", MEANING) + log.line("lock.name", job), rows, ("lock.mutual-exclusion",), clients=True
-    )
+    names = log.line("name", MEANING, when=None if log.present(job).all() else {job: "*"})
+    return Fields(names + log.line("lock.name", job), rows, ("lock.mutual-exclusion",), clients=True)
 
 
 def replicas(log: LogColumns) -> Fields | None:

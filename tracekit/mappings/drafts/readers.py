@@ -68,13 +68,13 @@ def _takes(s: Sentence, position: int) -> bool:
             and not s.at(position + 1).says(r"\w{5,}")
         )
     if before.says("to|as"):
-        return not named and (bool(s.positions(CHANGES)) or len(s.positions(ROLE)) > 1)
+        return not named and (bool(s.stated(CHANGES)) or len(s.stated(ROLE)) > 1)
     return (before.says(BECOMES) or not before.words) and not (named and before.says("elected|now"))
 
 
 def _role(s: Sentence) -> tuple[str, int] | None:
     """Returns the role that the speaker takes. In ``candidate -> leader``, that is the last one."""
-    for position in reversed(s.positions(ROLE)):
+    for position in reversed(s.stated(ROLE)):
         if _takes(s, position):
             return next(ROLES[word] for word in s.at(position).words if re.fullmatch(ROLE, word)), position
     action = _verb(s, leader="won|wins|succeeded|successful", candidate=r"start\w*|begin\w*|call\w*|initi\w+ing")
@@ -87,7 +87,7 @@ def leadership(s: Sentence) -> Reading | None:
     """Reads changes of role, and the instance if a service has several: ``(VI_1) Entering MASTER STATE``."""
     phrases = r"|step\w*" * bool(s.positions("down")) + "|retire[ds]?" * bool(s.positions("leader"))
     steps_down = _verb(s, follower=rf"demot\w+|resign\w*|longer{phrases}")
-    held = lock(s) if s.positions("leadership") else None
+    held = lock(s) if s.stated("leadership") else None
     if held and held.meaning != "lock.extend":
         return Reading("leader" if held.meaning == "lock.grant" else "follower", held.verb)
     if not (change := steps_down or _role(s)):
@@ -121,11 +121,7 @@ def _vote(s: Sentence) -> Reading | None:
             (k for k in s.positions("votes?") if s.at(k + 1).text == "for" and k == s.stated_verb("votes?")), None
         )
         verb = None if s.positions(r"request\w*|ask\w*") else verb
-    if (
-        verb is None
-        or not s.positions(r"vot(?:e|es|ed|ing)")
-        or s.positions("pre|prevote|tally|me|no|self|myself|itself")
-    ):
+    if verb is None or not s.stated(r"vot(?:e|es|ed|ing)") or s.positions("pre|prevote|tally|me|no|self|myself|itself"):
         return None
     if s.in_clause(verb, f"{RECEIVES}|by") or (s.in_clause(verb, "from") and not s.positions("request")):
         return None
@@ -176,7 +172,7 @@ def commit(s: Sentence) -> Reading | None:
     txn = _first(s.labelled(COLUMNS["commit.txn"]), s.like(r"[Tt]\d+"))
     if txn is None and not s.about("tx|txn|txid|transaction|xid|gid"):
         return None
-    for position in reversed(s.positions(r"commit(?:s|ted|ting)?|abort(?:s|ed|ing)?|roll(?:back|ed|ing)|yes|no")):
+    for position in reversed(s.stated(r"commit(?:s|ted|ting)?|abort(?:s|ed|ing)?|roll(?:back|ed|ing)|yes|no")):
         token = s.at(position)
         if s.in_clause(position, rf"{RECEIVES}|from|all|pre|not|cannot|can|ready|wait\w*|request\w*|ack\w*|ignor\w+"):
             continue
@@ -249,7 +245,7 @@ def _lock_mode(s: Sentence) -> int | None:
 
 def job(s: Sentence) -> Reading | None:
     """Reads the start or end of a job, as a lock that its worker holds."""
-    ends = s.positions("succeeded|finish(?:ed|es)?|completed?|fail(?:ed)?|raised|done|end(?:ed)?|performed|processed")
+    ends = s.stated("succeeded|finish(?:ed|es)?|completed?|fail(?:ed)?|raised|done|end(?:ed)?|performed|processed")
     begins = s.stated_verb("received|start(?:s|ed|ing)?|running|processing|claimed|picked|executing|performing|begin")
     if begins is None and s.at(0).says(JOB) and s.tokens[-1].says("active"):  # "job active", but not "active job"
         begins = s.stated_verb("active")
@@ -301,7 +297,7 @@ def queue(s: Sentence) -> Reading | None:
 
 def call(s: Sentence) -> Reading | None:
     """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``, ``start read key=x``."""
-    verb = next((k for k, t in enumerate(s.tokens) if any(len(w) > 1 and w in CALLS for w in t.words)), None)
+    verb = _first(*s.stated("|".join(word for word in CALLS if len(word) > 1)))
     if verb is None:
         return _reply(s)
     f = next(CALLS[word] for word in reversed(s.at(verb).words) if word in CALLS)
@@ -349,7 +345,7 @@ def statement(s: Sentence) -> Reading | None:
         return Reading("savepoint ok", partly[0], slots)
     if bound := _verb(s, abort=r"abort\w*|roll(?:back|ed)", commit="commit(?:s|ted)?", begin="beg[ia]ns?|start(?:ed)?"):
         return Reading(f"{bound[0]} ok", bound[1], slots)
-    if failed := s.positions("commit"):
+    if failed := s.stated("commit"):
         return Reading("commit info", failed[0], slots)
     reading = call(s)
     return reading and Reading(reading.meaning, reading.verb, {**slots, **reading.slots})

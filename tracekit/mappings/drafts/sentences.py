@@ -19,7 +19,7 @@ import pyarrow.compute as pc
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CLOCK, COLUMNS, split_words, word_list
+from tracekit.mappings.drafts.guesses import CLOCK, COLUMNS, printed_structures, split_words, word_list
 from tracekit.mappings.templates import DURATION, QUOTED, WORD, Template, compile_template
 
 MAX_SHAPES, MAX_TEMPLATES, MAX_TOKENS = 5000, 200, 120
@@ -49,6 +49,7 @@ class Token:
     words: its parts and then the whole, in lower case. ``votedFor`` has voted, for and votedfor.
     variable: whether it is a value, which may differ between messages of this shape.
     clause: the number of commas and similar separators before it.
+    printed: whether it is inside a printed structure. Such a word may label a value, but never says what happened.
     """
 
     text: str
@@ -56,6 +57,7 @@ class Token:
     words: tuple[str, ...] = ()
     variable: bool = False
     clause: int = -1
+    printed: bool = False
 
     def says(self, pattern: str | re.Pattern[str]) -> bool:
         """Whether one of its words matches."""
@@ -88,6 +90,10 @@ class Sentence:
         matches = re.compile(pattern).fullmatch
         return [position for position, token in enumerate(self.tokens) if any(map(matches, token.words))]
 
+    def stated(self, pattern: str) -> list[int]:
+        """Does what `positions` does for the words outside of printed structures."""
+        return [position for position in self.positions(pattern) if not self.at(position).printed]
+
     def in_clause(self, position: int, pattern: str | re.Pattern[str]) -> bool:
         """Whether a word in the same clause as a token matches."""
         return any(token.says(pattern) for token in self.tokens if token.clause == self.at(position).clause)
@@ -95,11 +101,11 @@ class Sentence:
     def about(self, pattern: str) -> bool:
         """Whether a word, the start of a value (``job-17``) or the name of a column matches."""
         begins = re.search(rf"(?i)(?<![\w.])(?:{pattern})[-_:/]?\d", self.text)
-        return bool(begins or self.positions(pattern)) or any(re.fullmatch(pattern, word) for word in self.context)
+        return bool(begins or self.stated(pattern)) or any(re.fullmatch(pattern, word) for word in self.context)
 
     def stated_verb(self, pattern: str) -> int | None:
         """Finds the first matching verb that is stated as a fact, as opposed to denied or intended."""
-        for position in self.positions(pattern):
+        for position in self.stated(pattern):
             if (
                 not self.in_clause(position, HEDGES)
                 and self.at(position - 1).text != "to"
@@ -180,6 +186,7 @@ Reader = Callable[[Sentence], Reading | None]
 def tokenize(text: str) -> Iterator[Token]:
     """Yields the first tokens of a message."""
     end = clause = 0
+    structures = printed_structures(text)
     for _ in range(MAX_TOKENS):
         if not (match := _TOKEN.search(text, end)):
             return
@@ -196,7 +203,8 @@ def tokenize(text: str) -> Iterator[Token]:
         parts = split_words(piece) if plain else []
         clause += piece in (",", ";", ".", "!", "because", "since", "due", "but", "so", "after")
         variable = kind == "quoted" or bool(kind and not plain and re.search(r"\w|\[", piece))
-        yield Token(piece, gap, (*parts, "".join(parts)) if parts else (), variable, clause)
+        printed = any(match.start() in structure for structure in structures)
+        yield Token(piece, gap, (*parts, "".join(parts)) if parts else (), variable, clause, printed)
         end = match.start() + len(piece)
 
 

@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 
-from tracekit.mappings.drafts.guesses import TIMES, outcome_of, word_list
+from tracekit.mappings.drafts.guesses import TIMES, outcome_of, printed_structures, rank, word_list
 from tracekit.mappings.rows import PAIRS
 
 PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
@@ -62,6 +62,8 @@ OPENING, CLOSING = "\"'([{<", "\"')]}>,;:."
 KEYED = re.compile(r"([A-Za-z][\w.-]{0,60})'?(=|: ?)(\"[^\"]*\"|\[[^\]]*\]|[^\s,;]*)")
 TOOK = re.compile(r"\b(took|elapsed|duration|latency) \d+(?:\.\d+)?[mnuµ]?s\b")
 MAX_KEYS = 60
+SAYING = ("f", "name", "raft.role", "raft.vote", "commit.vote")
+"""The roles of columns that say what happened."""
 TEXT = "(?<text>.*)"
 ACCESS = r'^(?<client>\S+) \S+ \S+ \[(?<time>[^\]]*)\] "(?<method>\w+) (?<path>\S+)[^"]*" (?<status>\d+)'
 """The Common Log Format of web servers."""
@@ -135,8 +137,19 @@ def _share(expression: str, lines: Sequence[str]) -> float:
 
 
 def keys_of(lines: Sequence[str]) -> list[str]:
-    """Returns the keys of ``key=value`` pairs, most frequent first."""
-    counts = Counter(match[1] for line in lines[:SAMPLE] for match in KEYED.finditer(line[:MAX_LINE]))
+    """Returns the keys of ``key=value`` pairs, most frequent first.
+
+    A key that says what happened is left out if any line has it first inside a printed structure.
+    """
+    counts, printed = Counter[str](), set[str]()
+    for line in lines[:SAMPLE]:
+        pairs, structures = list(KEYED.finditer(line[:MAX_LINE])), printed_structures(line[:MAX_LINE])
+        counts.update(match[1] for match in pairs)
+        first = {match[1]: match.start() for match in reversed(pairs)} if structures else {}
+        printed.update(key for key, start in first.items() if any(start in structure for structure in structures))
+    for key in printed:
+        if any(rank(key, role) is not None for role in SAYING):
+            del counts[key]
     counts.update(match[1] for line in lines[:SAMPLE] for match in TOOK.finditer(line[:MAX_LINE]))
     return [key for key, _ in counts.most_common(MAX_KEYS)]
 

@@ -1,0 +1,170 @@
+"""Unwraps times that go back because of how they are written: at midnight, at New Year, or when summer time ends.
+
+The functions take the times of one log in line order, and return what to add to each. They cost one pass over a log
+whose times never go back.
+
+Several logs may have been concatenated. A *seam* is a place that no process has lines on both sides of, so the times
+may go back there without any clock doing so.
+"""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime, timedelta
+from itertools import pairwise
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64, order_by
+
+HOUR = 3600 * 10**9
+DAY = 24 * HOUR
+YEAR = 365 * DAY
+"""The length of 1900, the year of all dates that have none."""
+MAX_STEPS = 100
+"""If times go back more often than this, the lines are not in time order."""
+AUTUMNS = (3, 4, 9, 10, 11)
+"""The months in which summer time ends, in either hemisphere."""
+
+Codes = NDArray[np.integer]
+
+
+def period_of(unit: str) -> int:
+    """Returns after how many ns the times in a ``strptime`` format repeat, or 0 if they never do."""
+    fields = set(re.findall(r"%(.)", unit))
+    if not fields or fields & set("YyGcx"):
+        return 0
+    if fields & set("mbBj"):
+        return YEAR
+    if "d" in fields:
+        return 0  # months differ in length
+    if fields & set("HX") or fields >= {"I", "p"}:
+        return DAY
+    return DAY // 2 if "I" in fields else HOUR if "M" in fields else HOUR // 60
+
+
+def is_twelve_hour_clock(times: Int64) -> bool:
+    """Whether times of day use only the hours 1 to 12, and go from 12 to 1."""
+    hours = times % DAY // HOUR
+    return bool(hours.min() >= 1 and hours.max() == 12 and (np.diff(hours) == -11).any())
+
+
+def turns_between(earlier: Int64, later: Int64, period: int) -> Int64:
+    """Returns how often a repeating clock started again between two readings: 1, 0, or -1 if they are swapped."""
+    step = later - earlier
+    return (step <= -period // 2).astype(np.int64) - (step > period - period // 24)
+
+
+def unwrap(times: Int64, process: Codes, period: int) -> Int64:
+    """Returns the multiple of `period` to add to each time. The smallest is 0."""
+    if np.ptp(times) < period // 2:
+        return np.zeros(len(times), np.int64)
+    steps, turns = np.diff(times), turns_between(times[:-1], times[1:], period)
+    turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1  # a line from before the last turn
+    shifts = np.append(0, np.cumsum(turns)) * period
+    jumps = np.abs(steps + turns * period) > period // 1000
+    begin = 0
+    for seam in (np.flatnonzero(_seams(process)[1:] & jumps) + 1)[:MAX_STEPS].tolist():
+        # The next log either continues this one, or starts when it did.
+        time = int(times[seam] + shifts[seam])
+        moves = {int(times[k] + shifts[k]) - time for k in (seam - 1, begin)}
+        move = min(sorted(moves), key=lambda gap: abs(gap - nearest_multiple(gap, period)))
+        shifts[seam:] += nearest_multiple(move, period)
+        begin = seam
+    from_zero: Int64 = shifts - shifts.min()
+    return from_zero
+
+
+def nearest_multiple(ns: int, period: int) -> int:
+    """Rounds to a multiple of `period`."""
+    return (ns + period // 2) // period * period
+
+
+def moved_to_year(time: int, year: int) -> int:
+    """Returns the same date and time of day in another year."""
+    date = date_of(time)
+    return time + (date.replace(year=year) - date).days * DAY
+
+
+def date_of(time: int) -> datetime:
+    """Returns the midnight before a time."""
+    return datetime(1970, 1, 1) + timedelta(days=time // DAY)
+
+
+def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
+    """Returns the start of the hour that local times go through twice, if they do so on a night when clocks go back."""
+    for row in np.flatnonzero(np.diff(times) < -HOUR // 2)[:MAX_STEPS].tolist():
+        before, after = int(times[row]), int(times[row + 1])
+        date, hour = date_of(after), after % DAY // HOUR
+        is_the_night = date.month in AUTUMNS and 1 <= hour <= 3 and (date.weekday() == 6 or not has_year)
+        if is_the_night and before // HOUR == after // HOUR and not _repeats_earlier_times(times, row):
+            return after // HOUR * HOUR
+    return None
+
+
+def _repeats_earlier_times(times: Int64, row: int) -> bool:
+    """Whether the step after a row leads back to where the log began, as it does in concatenated logs."""
+    return bool(abs(times[row + 1] - times[0]) < times[row + 1] + HOUR - times[row])
+
+
+def in_winter_time(times: Int64, process: Codes, hour: int) -> Bool:
+    """Returns which local times were read after the clocks went back, given the `repeated_hour`."""
+    steps = np.diff(times, prepend=times[0])
+    is_turn = (steps < -HOUR + HOUR // 12) & (times // HOUR == (times - steps) // HOUR)
+    seams = np.flatnonzero(_seams(process) & ((steps < 0) | (steps > HOUR // 2)) & ~is_turn)[:MAX_STEPS]
+    return np.concatenate([_in_winter_time(times[a:b], hour) for a, b in pairwise([0, *seams, len(times)])])
+
+
+def _in_winter_time(times: Int64, hour: int) -> Bool:
+    later, inside = times >= hour + HOUR, (times >= hour) & (times < hour + HOUR)
+    steps = np.diff(times, prepend=times[0]) * (inside & np.roll(inside, 1))
+    back, forth = steps < -HOUR // 2, steps > HOUR - HOUR // 24
+    if not back.any():  # a log that starts early in the hour, or outlasts it, started after the change
+        return later | bool(inside[0] and (later[-1] or times[0] < hour + HOUR // 2))
+    last_jump = np.maximum.accumulate(np.where(back | forth, np.arange(len(times)), 0))
+    winter: Bool = later | (inside & back[last_jump])
+    return winter
+
+
+def steps_back(first: Int64, last: Int64, process: Codes) -> Int64:
+    """Returns the rows at which a clock seems to have been set back. There are none if the lines are in no order.
+
+    first, last: the earliest and the latest time in each line. A line steps back if it is over before the previous
+        line of its process begins, or if it is almost exactly an hour before the previous line of the log.
+    """
+    drops = np.append(0, first[:-1] - last[1:])
+    if drops.max() <= 0 and (np.array_equal(first, last) or (np.diff(first) >= 0).all() or (np.diff(last) >= 0).all()):
+        return np.zeros(0, np.int64)
+    order = order_by(process)
+    back = np.flatnonzero((np.diff(process[order]) == 0) & (last[order[1:]] < first[order[:-1]]))
+    if len(back) > MAX_STEPS * 100:
+        return np.zeros(0, np.int64)
+    falls = np.append(0, first[:-1] - first[1:])
+    rows = {a + 1 + int(falls[a + 1 : b + 1].argmax()) for a, b in zip(order[back], order[back + 1], strict=True)}
+    hourly = np.flatnonzero((drops > HOUR - HOUR // 12) & (drops <= HOUR))[: MAX_STEPS + 1]
+    rows |= {row for row in hourly.tolist() if not _repeats_earlier_times(first, row - 1)}
+    logs = 1 + int((_seams(process) & (drops > 0)).sum())
+    is_reversed = len(first) > 2 and bool((falls >= 0).all() or (np.diff(last) <= 0).all())
+    is_unordered = is_reversed or len(rows) > min(logs + len(first) // 20, MAX_STEPS)
+    return np.array([] if is_unordered else sorted(rows), np.int64)
+
+
+def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:
+    """Returns what to add to the times so that each of the `steps_back` follows the lines before it."""
+    shifts = np.zeros(len(first), np.int64)
+    seams = np.setdiff1d(np.flatnonzero(_seams(process) & (np.diff(first, prepend=first[0]) < 0)), steps)
+    bounds = np.array([0, *seams, len(first)])
+    for row in steps.tolist():
+        begin, end = bounds[np.searchsorted(bounds, row) - 1 :][:2]
+        least = int((last + shifts)[begin:row].max() - first[row] - shifts[row]) + 1
+        shifts[row:end] += HOUR if HOUR // 2 < least <= HOUR else max(least, 0)
+    return shifts
+
+
+def _seams(process: Codes) -> Bool:
+    """Returns the rows, except the first, before which every process that has appeared has its last line."""
+    rows = np.arange(len(process))
+    last = np.zeros(int(process.max()) + 2, np.int64)
+    last[process] = rows
+    return np.append(False, np.maximum.accumulate(last[process])[:-1] < rows[1:])

@@ -1,0 +1,113 @@
+"""Puts the logs of one run on one time axis, if their times lack a date or a zone.
+
+Each log has been unwrapped on its own, so one that starts after midnight is a day behind one that starts before.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.statements import Assumed, facts_of
+from tracekit.base.words import count
+from tracekit.formats import rollovers
+from tracekit.formats.rollovers import DAY, HOUR, YEAR, nearest_multiple
+from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.trace import Trace
+
+MAX_ZONE_HOURS = 14
+MAX_DAYS = 7
+"""A short log is tried on this many days before and after the middle of a long one."""
+
+
+def time_range(log: Trace) -> tuple[int, int] | None:
+    """The earliest and the latest `time_ns`, if the log has any."""
+    time = log.get("time_ns")
+    if time is None or not time.present.any():
+        return None
+    times = time.values if time.valid is None else time.values[time.valid]
+    return int(times.min()), int(times.max())
+
+
+def align(logs: Sequence[Trace]) -> list[Trace]:
+    """Returns the logs, each moved to the day or year that is nearest to the others."""
+    if len(logs) < 2 or not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
+        return list(logs)
+    hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
+    logs = [_in_winter_time(log, hour) if hour else log for log in logs]
+    ranges = {log: times for log in logs if (times := time_range(log))}
+    if not ranges:
+        return logs
+    periods = {log: _fact(log, "period_ns") or 0 for log in ranges}
+    if DAY // 2 in periods.values():  # only a log that passes one o'clock shows that the clock has twelve hours
+        periods |= {log: DAY // 2 for log in ranges if periods[log] == DAY and ranges[log][1] < 13 * HOUR}
+    fixed = max(ranges, key=lambda log: (not periods[log], periods[log], ranges[log][1] - ranges[log][0]))
+    return [
+        _beside(log, ranges[log], periods[log], fixed, ranges[fixed]) if log in ranges and log is not fixed else log
+        for log in logs
+    ]
+
+
+def _fact(log: Trace, name: str) -> Any:
+    return next((facts_of(phrase)[name] for phrase in log.inferred if name in facts_of(phrase)), None)
+
+
+def _shifted(log: Trace, ns: Any) -> Trace:
+    time = log.get("time_ns")
+    if time is None or not np.any(ns):
+        return log
+    return replace(log, columns={**log.columns, "time_ns": replace(time, values=time.values.astype(np.int64) + ns)})
+
+
+def _in_winter_time(log: Trace, hour: int) -> Trace:
+    """Applies the end of summer time to a log that does not show it."""
+
+    def shift(log: Trace) -> Trace:
+        time = log.get("time_ns")
+        if time is None or not time.present.any():
+            return log
+        shifts, times = np.zeros(len(log), np.int64), time.values[time.present]
+        shifts[time.present] = rollovers.in_winter_time(times, np.zeros(len(times), np.int64), hour) * HOUR
+        return _shifted(log, shifts)
+
+    return in_every_reading(shift, log) if _fact(log, "local_times") and not _fact(log, "repeated_hour") else log
+
+
+def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, target: tuple[int, int]) -> Trace:
+    """Moves a log as near to another as its period allows, and offers the other places that it would fit."""
+    shift = nearest_multiple((sum(target) - sum(times)) // 2, period) if period else 0
+    if period == YEAR and shift:
+        shift = rollovers.moved_to_year(times[0], rollovers.date_of(times[0]).year + shift // YEAR) - times[0]
+    log = in_every_reading(partial(_shifted, ns=shift), log) if shift else log
+    first, last = times[0] + shift, times[1] + shift
+    name, other = (Path(trace.path or "a log").name for trace in (log, fixed))
+    gap, apart = max(first - target[1], target[0] - last), (sum(target) - first - last) // 2
+    slack = abs((target[1] - target[0]) - (last - first)) // 2
+    moves: dict[int, tuple[str, str]] = {}
+    if period:
+        steps = [k * period for k in range(-MAX_DAYS, MAX_DAYS + 1) if k and abs(apart - k * period) <= slack]
+        if gap > period // 4:
+            steps.append(period if apart > 0 else -period)
+        moves = dict.fromkeys(steps, ("its times fit there just as well", 'date = "YYYY-MM-DD"'))
+    hours = nearest_multiple(apart, HOUR)
+    is_local = _fact(log, "local_times") or _fact(fixed, "local_times")
+    reach = (target[1] - target[0] + last - first) // 2 + HOUR // 60
+    if is_local and gap > HOUR // 2 and abs(apart - hours) <= reach and abs(hours) <= MAX_ZONE_HOURS * HOUR:
+        moves[hours] = f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}", 'zone = "+HH:MM"'
+    guesses = [
+        Guess(
+            Assumed.READER, f"{name} and {other} use the same {'zone' if ns == hours else 'day'}", "assumed",
+            f"write {line} in their mapping",
+            [Alternative(
+                f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}", evidence,
+                f"give each log a mapping with its own {line}", partial(_shifted, log, ns),
+            )],
+        )
+        for ns, (evidence, line) in moves.items()
+    ]  # fmt: skip
+    return replace(log, inferred=(*log.inferred, *guesses)) if guesses else log

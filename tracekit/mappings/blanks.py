@@ -1,0 +1,216 @@
+"""Decides how each call of a mapped log ended, and what it means if the log lacks one of its values.
+
+A missing value is nil only if the line or the mapping says so, with one documented default: a read without a result
+returned nil. Any other call that lacks a value is not understood, so it may have been any call.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.base.words import listed
+from tracekit.formats.text import Rejects
+from tracekit.formats.values import Values
+from tracekit.history.sessions import READS
+from tracekit.mappings.guessing import Guesses
+from tracekit.mappings.mapping import OPERATION
+from tracekit.mappings.rows import Table
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.guesses import Alternative
+from tracekit.trace.schema import KINDS
+
+OUTCOMES = {"ok": "ok", "true": "ok", "success": "ok", "fail": "fail"}
+"""The meanings of outcomes that the mapping does not translate."""
+TROUBLE = re.compile(
+    r"(?i)info|false|time.{0,3}out|err|fail|unknown|indeterm|refus|reset|unavail|unreach|exception|abort|cancel|lost|"
+    r"crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch|^(?!404)[45]\d\d\b"
+)
+"""Matches the other outcomes that are understood. They mean that nobody knows whether the call took effect."""
+WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
+RETURNS = (*READS, "dequeue", "pop", "generate")
+NIL = r"nil|null|none|undefined"
+NOT_FOUND = r"404|miss(?:ing)?|not.?(?:found|exist|set)\w*|no.?(?:such.?)?(?:key|value|node)|absent|empty|enoent"
+DELETES = r"del|delet\w*|remov\w*|rm|unset|evict\w*|invalidat\w*|clear\w*|expir\w*|unlink"
+EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exists|hit)\W+false"""
+
+
+class Presence(NamedTuple):
+    """For one target: the rows that its sources apply to, and those in which they found something to convert."""
+
+    applies: Bool
+    found: Bool
+
+
+class Blanks:
+    """The missing values in the rows of a log.
+
+    presence: by target.
+    """
+
+    def __init__(self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses) -> None:
+        self.table, self.presence, self.rejects, self.guesses = table, presence, rejects, guesses
+        self.mapping = guesses.mapping
+
+    def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
+        """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each row."""
+        f, kinds = columns["f"], self._kinds(columns)
+        may_have_happened = ~kinds.among(("fail",))
+        unknown = self._unwritten(columns, "argument", f.among(WRITES) & may_have_happened)
+        unknown |= self._keyless(columns, f.among((*WRITES, *READS)) & may_have_happened & ~unknown)
+        silent = self._unreturned(columns, "answer", f.among(RETURNS) & kinds.among(("ok",)) & ~unknown)
+        if "transaction" not in columns:  # a transaction stays whole
+            f = f.only(~unknown)
+        return {**columns, "f": f, "outcome": _as_info(kinds, unknown | silent)}
+
+    def of_events(self, columns: Mapping[str, Values]) -> dict[str, Values]:
+        """Returns the columns of an [event] table that has calls."""
+        f, kinds = columns["f"], columns["kind"]
+        self._unwritten(columns, "value", f.among(WRITES) & kinds.among(("invoke",)))
+        self._keyless(columns, f.among((*WRITES, *READS)) & kinds.among(("invoke",)))
+        silent = self._unreturned(columns, "value", f.among(RETURNS) & kinds.among(("ok",)))
+        return {**columns, "kind": _as_info(kinds, silent)}
+
+    def _kinds(self, columns: Mapping[str, Values]) -> Values:
+        outcome, calls = columns.get("outcome"), columns["f"].present
+        if outcome is None:
+            self._ask_about_own_columns(columns)
+            return Values.constant("ok", len(self.table))
+        kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
+        strange = [word for word in outcome.labels if word.lower() not in OUTCOMES and not TROUBLE.search(word)]
+        if strange := [word for word in strange if word not in KINDS]:
+            reason = f"the outcome is not known: translate it with `values` under `outcome` in {self.mapping.title}"
+            self._reject(outcome.among(strange) & calls, reason)
+        blank = ~outcome.present & calls
+        kinds = _as_info(kinds, blank & self.presence["outcome"].found)  # it has no translation
+        self._guess_success(columns, kinds, blank & ~kinds.present & self.presence["outcome"].applies)
+        return kinds.or_else(Values.constant("ok", len(self.table)))
+
+    def _guess_success(self, columns: Mapping[str, Values], kinds: Values, blank: Bool) -> None:
+        """An empty outcome means success in a column of errors, but not where most calls say that they succeeded."""
+        if not blank.any():
+            return
+        f = columns["f"].codes + 1
+        stated, silent = (np.bincount(f[rows], minlength=f.max() + 1) for rows in (kinds.among(("ok",)), blank))
+        others = []
+        if (odd := blank & (stated >= silent)[f]).any():
+            evidence = f"other calls state their success, and {self._place(odd)} does not"
+            changes = self.guesses.with_options("outcome", absent="info")
+            others.append(
+                self.guesses.other("its outcome is unknown", evidence, _option("outcome", 'absent = "info"'), **changes)
+            )
+        self.guesses.add("a call without an outcome succeeded", "assumed", _option("outcome", 'absent = "ok"'), *others)
+
+    def _ask_about_own_columns(self, columns: Mapping[str, Values]) -> None:
+        """Offers a column such as `status` as the outcome, if the mapping has none and it shows failures."""
+        for name in ("status", "result", "success", "ok", "error"):
+            words = columns[name].labels[:100] if name in columns and name not in OPERATION else []
+            if failures := [word for word in words if TROUBLE.search(word)]:
+                other = self.guesses.other(
+                    f"`{name}` is the outcome", f"`{name}` has values such as {listed(failures[:2])}",
+                    f"`outcome` in place of `{name}`", **self.guesses.with_options(name, target="outcome"),
+                )  # fmt: skip
+                self.guesses.add("every call succeeded", "assumed", 'outcome = { constant = "ok" }', other)
+                return
+
+    def _unwritten(self, columns: Mapping[str, Values], target: str, writes: Bool) -> Bool:
+        """Returns the writes whose value is unknown."""
+        if target not in columns:
+            self._guess_nothing_written(target, writes & ~self._says(writes, _word(DELETES)))
+            return np.zeros(len(writes), np.bool_)
+        blank = writes & ~columns[target].present & self.presence[target].applies
+        if self._means_nil(target):
+            return blank & self.presence[target].found
+        blank &= ~self._says(blank, f"{self._nil(target, NIL)}|{_word(DELETES)}")
+        advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
+        return self._reject(blank, f"the write has no value; {advice}", "value" if target == "value" else None)
+
+    def _guess_nothing_written(self, target: str, writes: Bool) -> None:
+        if writes.any():
+            advice = f'in {self.mapping.title}, say which column has the value: {target} = "COLUMN"'
+            other = Alternative("the writes have values", f"the mapping has no `{target}`", advice, fields=("value",))
+            line = f'{target} = {{ column = "none", optional = true, nil = true }}'
+            self.guesses.add("every write writes nil", "assumed", line, other)
+
+    def _unreturned(self, columns: Mapping[str, Values], target: str, reads: Bool) -> Bool:
+        """Returns the reads whose result is unknown."""
+        if target not in columns:
+            reason = f"nothing says what a read returned: map `{target}` in {self.mapping.title}"
+            return self._reject(reads, reason, "value")
+        blank, declared = reads & ~columns[target].present & self.presence[target].applies, self._means_nil(target)
+        if declared or not blank.any():
+            return np.zeros(len(reads), np.bool_)
+        markers = "|".join([NIL, *map(re.escape, sorted(self.mapping.layout.absent - {""}))])
+        stated = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
+        silent, found = blank & ~stated, self.presence[target].found
+        advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
+        lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")
+        silent &= ~found
+        if self.mapping.layout.kind == "text" and not stated.any():
+            odd, evidence = silent & ~self._says(silent, EMPTY_SLOT), "does not show a result"
+        else:
+            odd, evidence = silent & stated.any(), "is blank, while other reads spell out that they found nothing"
+        if declared is False:
+            return lost | silent
+        if silent.any():
+            reading, line = "its result was not recorded", _option(target, "nil = false")
+            changes = self.guesses.with_options(target, nil=False)
+            others = (
+                [self.guesses.other(reading, f"{self._place(odd)} {evidence}", line, **changes)] if odd.any() else []
+            )
+            self.guesses.add("a read without a result returned nil", "assumed", _option(target, "nil = true"), *others)
+        return lost
+
+    def _keyless(self, columns: Mapping[str, Values], calls: Bool) -> Bool:
+        """Returns the calls that lack a key although most have one."""
+        if "key" not in columns:
+            return np.zeros(len(calls), np.bool_)
+        blank = calls & ~columns["key"].present & self.presence["key"].applies
+        blank &= blank.sum() * 2 <= calls.sum()
+        reason = f"the call has no key; give it one with `absent` in {self.mapping.title}"
+        return self._reject(blank, reason, "key" if "kind" in columns else None)
+
+    def _means_nil(self, target: str) -> bool | None:
+        return next((s.nil for s in self.mapping.sources if s.target == target and s.nil is not None), None)
+
+    def _nil(self, target: str, markers: str) -> str:
+        """Returns an expression for a line that spells out that the target is nil."""
+        if self.mapping.layout.kind != "jsonl":
+            return rf"(?:^|[^\w.:-]|\D:)(?:{markers})(?:$|[^\w.-])"
+        paths = (path for source in self.mapping.sources if source.target == target for path in source.paths)
+        names = "|".join(re.escape(name) for path in paths for name in re.findall(r"[^.\[\]]+", path))
+        return rf'"(?:{names})\\?"\s*:\s*(?:\[[^\]]*|\\?"\W?)?(?:{markers})'
+
+    def _says(self, rows: Bool, expression: str) -> Bool:
+        """Returns those of the rows whose line has a match."""
+        says = np.zeros(len(rows), np.bool_)
+        if rows.any():
+            says[rows] = numbers_of(pc.match_substring_regex(self.table.texts.filter(rows), f"(?i){expression}"))
+        return says
+
+    def _reject(self, rows: Bool, reason: str, field: str | None = None) -> Bool:
+        """Records rows, or one field of them, as not understood. Returns the rows."""
+        places = np.flatnonzero(rows)
+        texts = self.table.texts
+        self.rejects.add_many(self.table.lines[places].tolist(), reason, lambda k: texts[int(places[k])].as_py(), field)
+        return rows
+
+    def _place(self, rows: Bool) -> str:
+        return f"{self.rejects.source}:{self.rejects.line_of(self.table.lines[rows][:1])[0]}"
+
+
+def _as_info(kinds: Values, rows: Bool) -> Values:
+    return Values.constant("info", len(rows)).only(rows).or_else(kinds) if rows.any() else kinds
+
+
+def _word(words: str) -> str:
+    return rf"(?:^|[^a-z0-9.:]|\D[.:])(?:{words})(?:$|[^a-z0-9])"
+
+
+def _option(target: str, option: str) -> str:
+    return f"`{option}` among the options of `{target}`"

@@ -1,0 +1,61 @@
+"""Tests a draft's choices against the whole run. One that leaves a check nothing to compare carries no pass."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import combine_codes, unique
+from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess
+from tracekit.trace.trace import Trace
+
+
+def doubt_choices(run: Trace) -> Trace:
+    """Adds another reading to each drafted choice that the run speaks against."""
+
+    def doubt(guess: Guess) -> Guess:
+        test = TESTS.get(guess.facts.get("drafted", "")) if guess.facts.get("unconfirmed") else None
+        other = test(run) if test else None
+        if other is None:
+            return guess
+        advice = f"in {guess.facts['mapping']}, {other.declare}"
+        return guess.with_alternatives([*guess.alternatives, replace(other, declare=advice, reverses=(PASS,))])
+
+    return replace(run, inferred=tuple(doubt(one) if isinstance(one, Guess) else one for one in run.inferred))
+
+
+def _uncontested_locks(run: Trace) -> Alternative | None:
+    name, holder = run.get("lock.name"), run.get("lock.holder")
+    if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.present).any():
+        return None
+    holders = run.process if holder is None else np.where(holder.present, holder.values, -1 - run.process)
+    locks, holders = (np.unique(codes[grants], return_inverse=True)[1] for codes in (name.values, holders))
+    if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
+        return None
+    return Alternative(
+        "that is not the name of the lock", "no lock has two different holders, so no grants were compared",
+        'correct `lock.name`; for a single lock, write "lock.name" = { constant = "lock" }', fields=("lock.name",),
+    )  # fmt: skip
+
+
+def _other_subject(run: Trace) -> Alternative | None:
+    """Finds lines about something else in a log of which only clocks and messages were understood."""
+    if any(name == "f" or "." in name for name in run.columns):
+        return None
+    shapes = (shape for account in run.accounts for shape in account.shapes)
+    shape = next((shape for shape in shapes if any(name == "f" or "." in name for name in shape.fields)), None)
+    if shape is None:
+        return None
+    return Alternative(
+        "the log is about more than clocks and messages", f"{shape.place} was not understood: {shape.example}",
+        "map such lines", fields=(ANY_FIELD,),
+    )  # fmt: skip
+
+
+TESTS: Mapping[str, Callable[[Trace], Alternative | None]] = {
+    "lock.name": _uncontested_locks,
+    "kind": _other_subject,
+}
+"""By the target that the draft chose a source for."""

@@ -1,0 +1,88 @@
+"""Collects what is guessed while a mapping is applied. Each other reading is the same log under a changed mapping."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from tracekit.base.statements import Assumed
+from tracekit.mappings.mapping import MappingFile, OtherReading, Source
+from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.trace import Trace
+
+CONFIRM = "delete the line `drafted = true`"
+
+
+class Guesses:
+    """The guesses about one log.
+
+    read: reads the log with another mapping.
+    """
+
+    def __init__(self, mapping: MappingFile, read: Callable[[MappingFile], Trace]) -> None:
+        self.mapping, self.read = mapping, read
+        self.made: list[Guess] = []
+
+    def add(self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any) -> None:
+        """Records a guess, with the line of a mapping that declares it.
+
+        The wording must not depend on the log, so that the logs of a run share one guess.
+        """
+        self.made.append(Guess(Assumed.READER, chosen, evidence, self._advice(f"write {line}"), others, **facts))
+
+    def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
+        """Returns the reading in which some fields of the mapping are changed, as `line` changes them."""
+        reread = partial(self.read, replace(self.mapping, **changes))
+        return Alternative(reading, evidence, self._advice(f"write {line}"), reread)
+
+    def with_options(self, target: str, /, **options: Any) -> dict[str, Any]:
+        """Returns the changes for `other` that give all sources of a target some options."""
+        return self._with_sources(lambda source: [replace(source, **options) if source.target == target else source])
+
+    def add_choices_of_draft(self) -> None:
+        """Records each line of a draft, and each line that the mapping offers another reading for."""
+        mapping = self.mapping
+        written: dict[str, str] = {}
+        for source in mapping.sources:
+            written.setdefault(source.target, _describe(source))
+        for target in dict.fromkeys([*written, *(other.target for other in mapping.other_readings)]):
+            others = [other for other in mapping.other_readings if other.target == target]
+            if others or (mapping.drafted and target in written):
+                confirm = f"delete the line `{others[0].key}`" if others else CONFIRM
+                chosen = f"{target} is {written.get(target, 'not mapped')}"
+                alternatives = [self._alternative(other) for other in others]
+                facts = {"drafted": target, "unconfirmed": mapping.drafted, "mapping": mapping.title}
+                self.made.append(Guess(Assumed.READER, chosen, "drafted", self._advice(confirm), alternatives, **facts))
+
+    def _alternative(self, other: OtherReading) -> Alternative:
+        delete = f"delete the line `{other.key}`"
+        if not other.sources:
+            verdict, field = PASS if other.sort == "unread" else VIOLATION, other.target
+            advice = self._advice(f"correct `{other.target}`, and {delete}")
+            fields = (field if "." in field else ANY_FIELD,)
+            return Alternative(other.reading, other.evidence, advice, reverses=(verdict,), fields=fields)
+        first = next((source for source in self.mapping.sources if source.target == other.target), None)
+        changes = self._with_sources(
+            lambda source: list(other.sources) if source == first else [source] * (source.target != other.target)
+        )
+        advice = self._advice(f"give `{other.target}` the source after `then`, and {delete}")
+        return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice)
+
+    def _with_sources(self, change: Callable[[Source], list[Source]]) -> dict[str, Any]:
+        def changed(table: tuple[Source, ...]) -> tuple[Source, ...]:
+            return tuple(new for source in table for new in change(source))
+
+        return {"events": tuple(map(changed, self.mapping.events)), "operation": changed(self.mapping.operation)}
+
+    def _advice(self, step: str) -> str:
+        return f"in {self.mapping.title}, {step}"
+
+
+def _describe(source: Source) -> str:
+    """Says in a few words where a column of the trace comes from."""
+    if source.constant is not None:
+        return f'"{source.constant}"'
+    columns = " and ".join(f"`{column}`" for column in (*source.columns, *source.members))
+    return columns + (f" in {source.unit}" if source.unit in ("ns", "us", "ms", "s") else "")

@@ -1,0 +1,194 @@
+"""Puts the times of a mapped log on one axis, and records what that takes for granted: unit, day, year and zone."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from datetime import date
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.words import duration
+from tracekit.formats import rollovers
+from tracekit.formats.rollovers import DAY, HOUR, YEAR
+from tracekit.formats.times import zone_offset
+from tracekit.formats.values import Values
+from tracekit.mappings.guessing import Guesses
+from tracekit.mappings.mapping import Source
+from tracekit.trace.columns import numbers_of
+
+INSTANTS = ("start", "end", "time_ns")
+UNIT_IN_NAME = re.compile(r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$")
+REPEATS = {
+    YEAR: "times without a year: a new year begins where they go from December to January",
+    DAY: "times without a date: a new day begins where they pass midnight",
+    DAY // 2: "times on a 12-hour clock: they go on where the clock starts again",
+}
+
+
+def numbers(values: Values) -> Int64:
+    """Returns each row's integer, or 0 if it is absent."""
+    if not len(values.distinct):
+        return np.zeros(len(values), np.int64)
+    return np.append(numbers_of(values.distinct), 0)[values.codes]
+
+
+def as_values(times: Int64, present: Bool) -> Values:
+    """Builds a column of integers."""
+    return Values(np.where(present, np.arange(len(times)), -1).astype(np.int32), pa.array(times))
+
+
+def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
+    """Records the default unit, if a source of times has no other. A column's name may point to the right one."""
+    if source.unit or not source.columns or not len(written.distinct):
+        return
+    if written.is_text and not re.fullmatch(r"[-\d.]+", written.distinct[0].as_py()):
+        return  # a duration such as 5ms names its unit
+    column, others = source.columns[0], []
+    if named := UNIT_IN_NAME.search(column):
+        word = named[named.lastindex or 0].lower()
+        unit = {"micros": "us", "millis": "ms"}.get(word, "s" if word[0] == "s" else word)
+        line, changes = _with_unit(source, unit), guesses.with_options(source.target, unit=unit)
+        if len({other.unit for other in guesses.mapping.sources if other.target in (*INSTANTS, "duration")}) > 1:
+            others.append(guesses.other(f"`{column}` is in {unit}", "its name says otherwise", line, **changes))
+    if others or guesses.mapping.drafted or not source.target.endswith("_ns"):
+        guesses.add(f"`{column}` is in ns", "the default unit", _with_unit(source, "ns"), *others)
+
+
+def _with_unit(source: Source, unit: str) -> str:
+    return f'{source.target} = {{ column = "{source.columns[0]}", unit = "{unit}" }}'
+
+
+class Timeline:
+    """The times in the rows of a log. A row may have several, such as a call's start and end.
+
+    tables: the columns of each table of the mapping. Their times are replaced.
+    zones: the UTC offsets that the log's times name, in ns. None stands for times that name none.
+    """
+
+    def __init__(
+        self, tables: Sequence[dict[str, Values]], zones: set[int | None], lines: Int64, guesses: Guesses
+    ) -> None:
+        self.tables, self.zones, self.guesses, self.mapping = tables, zones, guesses, guesses.mapping
+        self.places = [(table, name) for table in tables for name in INSTANTS if name in table]
+        self.present = [table[name].present for table, name in self.places]
+        self.rows = np.flatnonzero(np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present]))
+        self.lines = lines[self.rows]
+        columns = [(numbers(table[name])[self.rows], table[name].present[self.rows]) for table, name in self.places]
+        any_time = np.zeros(len(self.rows), np.int64)
+        for times, present in reversed(columns):
+            any_time = np.where(present, times, any_time)
+        self.times = [np.where(present, times, any_time) for times, present in columns]
+        self.process = tables[-1]["process"].codes[self.rows]
+        for table in tables[:-1]:
+            self.process = np.where(self.process < 0, table["process"].codes[self.rows], self.process)
+        self.has_moved = False
+
+    def settle(self) -> None:
+        """Unwraps the times where that is unambiguous, and offers both readings where it is not."""
+        if not len(self.rows):
+            return
+        sources = (source for source in self.mapping.sources if source.target in INSTANTS and source.columns)
+        periods = {rollovers.period_of(source.unit) for source in sources}
+        period = periods.pop() if len(periods) == 1 else 0
+        if period:
+            self._unwrap(period)
+        if None in self.zones and self.mapping.zone is None:
+            self._guess_zone(period)
+        self._follow_lines()
+        if self.has_moved:
+            for (table, name), times, present in zip(self.places, self.times, self.present, strict=True):
+                spread = np.zeros(len(present), np.int64)
+                spread[self.rows] = times
+                table[name] = as_values(spread, present)
+
+    def _move(self, shifts: Int64 | int) -> None:
+        if np.any(shifts):
+            self.times, self.has_moved = [times + shifts for times in self.times], True
+
+    def _unwrap_within_rows(self, period: int, among: Bool | bool = True) -> None:
+        """Handles a call that starts before the clock turns and ends after it."""
+        for k in range(1, len(self.times)):
+            turns = rollovers.turns_between(self.times[0], self.times[k], period) * among
+            if turns.any():
+                self.times[k], self.has_moved = self.times[k] + turns * period, True
+
+    def _readings(self) -> Int64:
+        """All the times, row after row."""
+        return np.stack(self.times, axis=1).ravel() if len(self.times) > 1 else self.times[0]
+
+    def _unwrap(self, period: int) -> None:
+        if period == DAY and rollovers.is_twelve_hour_clock(self._readings()):
+            period //= 2
+        self._unwrap_within_rows(period)
+        self._move(rollovers.unwrap(self.times[0], self.process, period))
+        first, day = int(self.times[0][0]), self.mapping.date
+        if day is None:
+            chosen = REPEATS.get(period, "times without an hour: they go on where they start again")
+            self.guesses.add(chosen, "assumed", 'date = "YYYY-MM-DD", the day of the first line', period_ns=period)
+        elif period == YEAR:
+            self._move(rollovers.moved_to_year(first, day.year) - first)
+        else:
+            self._move(((day - date(1970, 1, 1)).days - first // DAY) * DAY)
+
+    def _guess_zone(self, period: int) -> None:
+        others = [
+            self.guesses.other(
+                f"they are in UTC{zone_offset(zone)}", "other times in the log name that zone",
+                f'zone = "{zone_offset(zone)}"', zone=zone,
+            )
+            for zone in sorted(zone for zone in self.zones if zone)
+        ]  # fmt: skip
+        self.guesses.add("times without a zone are UTC", "assumed", 'zone = "+00:00"', *others, local_times=True)
+        if self.zones != {None} or self.mapping.in_order is False:
+            return
+        hour = rollovers.repeated_hour(self._readings(), has_year=not period) if period in (0, YEAR) else None
+        earliest = np.minimum.reduce(self.times)
+        self._unwrap_within_rows(HOUR, (earliest < self.times[0]) & (earliest // HOUR == self.times[0] // HOUR))
+        if hour is not None:
+            self._move(rollovers.in_winter_time(self.times[0], self.process, hour) * HOUR)
+            evidence = "the times go back by an hour on a night when clocks do"
+            self.guesses.add("summer time ends during the run", evidence, "in_order = true", repeated_hour=hour)
+
+    def _follow_lines(self) -> None:
+        """Deals with times that still go back: either the clock was set back, or the lines are out of order."""
+        in_order = self.mapping.in_order
+        if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
+            return
+        first, last = self._extents()
+        steps = rollovers.steps_back(first, last, self.process)
+        if not len(steps):
+            return
+        if in_order is None:
+            # The times of events stay as they are for the checks of clocks. Their order is that of the lines anyway.
+            in_order = bool(self.mapping.operation) and None in self.zones
+            row = steps[0]
+            evidence = (
+                f"the time goes back by {duration(int(abs(first[row - 1] - first[row])))} at line {self.lines[row]}"
+            )
+            readings = {
+                True: "where the times go back, the clock was set back",
+                False: "where the times go back, the lines are out of order",
+            }
+            line = {order: f"in_order = {str(order).lower()}" for order in readings}
+            other = self.guesses.other(
+                readings[not in_order].partition(", ")[2], evidence, line[not in_order], in_order=not in_order
+            )
+            self.guesses.add(readings[in_order], "assumed", line[in_order], other)
+        if in_order:
+            self._move(rollovers.in_line_order(first, last, self.process, steps))
+
+    def _extents(self) -> tuple[Int64, Int64]:
+        """Returns the earliest and the latest time in each row."""
+        times, operation = self.times, self.tables[-1]
+        if "duration" in operation and len(times) == 1:
+            took = numbers(operation["duration"])[self.rows]
+            times = [times[0], times[0] + (took if "start" in operation else -took)]
+        return np.minimum.reduce(times), np.maximum.reduce(times)
+
+
+def _needs_real_time(table: Mapping[str, Values]) -> bool:
+    """Whether a table has operations or locks, whose verdicts depend on which came first."""
+    return "f" in table or ("name" in table and bool(table["name"].among(("lock.grant", "lock.keep")).any()))
