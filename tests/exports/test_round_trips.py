@@ -51,7 +51,8 @@ def test_everything_comes_back(tmp_path_factory: pytest.TempPathFactory, name: s
 @given(trace=traces())
 def test_csv_brings_every_value_that_cells_can_tell(tmp_path_factory: pytest.TempPathFactory, trace: Trace) -> None:
     again, left_out = written(trace, "tracekit-csv", tmp_path_factory.mktemp("r"))
-    assert len(left_out) == (trace.run.to_json() != "{}") + bool(trace.set_aside.count)
+    lost = trace.set_aside.count - again.set_aside.count  # only a file without rows has no place for it
+    assert len(left_out) == (trace.run.to_json() != "{}") + bool(lost) and not (lost and len(trace))
     assert len(again) == len(trace)
     for row in range(len(trace)):
         assert again.event(row) == trace.event(row)

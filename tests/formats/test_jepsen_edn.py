@@ -103,13 +103,13 @@ def test_one_history_in_many_clothes(tmp_path: Path, other: bytes) -> None:
 def test_line_order_is_the_index_where_an_operation_has_none(tmp_path: Path) -> None:
     trace = read(tmp_path, LINES.replace(b", :index 3", b""))
     assert [trace.fields(row)["index"] for row in range(5)] == [0, 1, 2, 3, 4]
-    assert trace.inferred == ("real time: the order of the operations in the file, for 1 have no :index",)
+    assert trace.inferred == ("real time: the order of the operations in the file (1 operation without :index)",)
 
 
 def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
     trace = read(
         tmp_path,
-        LINES + b"{:type :invoke, :f :read, :val\n{:type :sleep, :process 0}\n{:type :ok, :f :read}\nhello\n"
+        LINES + b"{:type :invoke, :f :read, :val\n{:type :sleep, :process 0}\n{:type :ok, :f :read}\n:ok 7}\n"
         b"{:type :ok :f}\n{:type :ok :type :ok :process 0}\n{:type :ok :process 0 :f :read :value 0x1}\n",
     )
     assert len(trace) == 5
@@ -188,7 +188,7 @@ def test_numbers_and_texts_as_keys_are_not_confused(tmp_path: Path) -> None:
 def test_named_clients_are_clients_and_that_is_said(tmp_path: Path) -> None:
     trace = read(tmp_path, '{"type":"invoke","process":"c1","f":"read"}\n{"type":"info","process":"chaos","f":"kill"}')
     assert [e for e, _, _ in events(trace)] == ["c1:0", "nemesis:0"]
-    assert trace.inferred[0] == "clients: processes that are no numbers and invoke operations"
+    assert trace.inferred[0] == "clients: also processes with names (they call operations)"
 
 
 def test_unknown_keys_are_kept(tmp_path: Path) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 from typing import BinaryIO
 
@@ -15,17 +16,23 @@ from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.parquet import to_table
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import CSV_METADATA, SkipKind, Trace, metadata_of
 
 LISTS = pa.list_(pa.string())
 
 
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
-    """Writes the trace without its metadata. Vector clocks become JSON objects, other lists JSON arrays. O(bytes)."""
+    """Writes the trace without most metadata. Vector clocks become JSON objects, other lists JSON arrays. O(bytes)."""
     nested = {name: _nested(name, column, trace) for name, column in trace.columns.items()}
 
+    doubts = _doubts(trace) if len(trace) else ""
+    if doubts:
+        nested[CSV_METADATA] = lambda start, end: pa.array(
+            [None if start else doubts, *[None] * (end - start - 1)], pa.string()
+        )
+
     def table(file: BinaryIO) -> None:
-        names = ["process", "seq", "kind", *trace.columns]
+        names = ["process", "seq", "kind", *nested]
         writer = pyarrow.csv.CSVWriter(file, pa.schema([(name, pa.string()) for name in names]))
         for start, end in batches(len(trace)):
             part = to_table(trace.select(np.arange(start, end)))
@@ -40,8 +47,19 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
     write_whole(path, table)
     declared = ["what the run declares"] if trace.run.to_json() != "{}" else []
-    aside = [f"what was set aside ({trace.set_aside.count:,})"] if trace.set_aside.count else []
+    aside = [f"what was set aside ({trace.set_aside.count:,})"] if trace.set_aside.count and not doubts else []
     return tuple(f"{what}: CSV has no place for it" for what in (*declared, *aside))
+
+
+def _doubts(trace: Trace) -> str:
+    """Returns the metadata without which the file could pass although its source cannot. It is usually empty."""
+    metadata = {name: json.loads(text) for name, text in metadata_of(trace).items()}
+    questions = {name: value for name, value in metadata["tracekit.run"].items() if name in ("unsure", "unread")}
+    suspicious = any(shape.fields for account in trace.accounts for shape in account.shapes)
+    if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE)):
+        return ""
+    kept = {name: metadata[name] for name in ("tracekit.set_aside", "tracekit.accounts") if name in metadata}
+    return json.dumps({"tracekit.run": questions, **kept})
 
 
 def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:

@@ -50,7 +50,7 @@ def _metadata(trace: Trace, types: dict[str, Any]) -> dict[str, Any]:
     """Returns the native metadata, plus the column types, which JSON does not always show."""
     native = {key.decode(): value for key, value in to_table(trace.select(trace.kind < 0)).schema.metadata.items()}
     native.pop("tracekit.complete")
-    order = ["tracekit.version", "tracekit.run", "tracekit.processes", "tracekit.set_aside"]
+    order = ["tracekit.version", "tracekit.run", "tracekit.processes", "tracekit.set_aside", "tracekit.accounts"]
     return {key: json.loads(native[key]) for key in order if key in native} | {"tracekit.columns": types}
 
 

@@ -19,7 +19,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
-from tracekit.formats.text import Clues, Rejects, all_lines
+from tracekit.formats.text import Clues, Rejects, all_lines, offsets_of, slices
 from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import ANY_FIELD
@@ -34,6 +34,7 @@ UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
 """What is known about a line."""
 AS_SKIPPED, DISMISSED, HARMLESS = range(3)
 """What its shape changes about a line that was skipped."""
+NO_CLUES = Clues()
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
@@ -104,9 +105,29 @@ class Ledger(Rejects):
         self.status = np.zeros(len(lines), np.int8)
         return np.arange(1, len(lines) + 1)
 
+    def in_ranges(self, ranges: Int64, between: str) -> Int64:
+        """Accounts for records, given their byte ranges in order, shape (n, 2). Returns a number for each.
+
+        These are their first lines, unless records share a line. Other text must match `between`, or is not understood.
+        """
+        feeds = offsets_of(b"\n", self.data)
+        firsts, lasts = np.searchsorted(feeds, ranges[:, 0]) + 1, np.searchsorted(feeds, ranges[:, 1] - 1) + 1
+        if (firsts[1:] > lasts[:-1]).all():
+            self.use_between(firsts, lasts)
+            self.ignore(self.unexplained(between))
+            return firsts
+        starts = np.append(0, ranges.reshape(-1))
+        pieces = slices(self.data, starts)
+        counted = np.ones(len(starts), np.bool_)
+        counted[::2] = ~numbers_of(pc.match_substring_regex(pieces.take(np.arange(0, len(starts), 2)), between))
+        self.in_records(np.searchsorted(feeds, starts[counted]) + 1, pieces.filter(counted))
+        numbers = np.flatnonzero(np.flatnonzero(counted) % 2) + 1
+        self.use(numbers)
+        return numbers
+
     def line_of(self, numbers: Int64) -> Int64:
         """Returns the lines on which records start."""
-        return numbers if self.places is None else self.places[numbers - 1]
+        return numbers if self.places is None else self.places[np.minimum(numbers, len(self.places)) - 1]
 
     # What the reader says
 
@@ -137,13 +158,15 @@ class Ledger(Rejects):
         """Records lines that the format defines and no check needs, such as comments."""
         self._mark(lines, PASSED_OVER)
 
-    def ignore_matching(self, expression: str) -> None:
-        """Does what `ignore` does for the lines so far unexplained in which RE2 finds an expression."""
-        self.status[(self.status == UNEXPLAINED) & self.matching(expression)] = PASSED_OVER
-
-    def matching(self, expression: str) -> Bool:
-        """Returns in which lines RE2 finds an expression."""
-        return numbers_of(pc.match_substring_regex(self.texts, expression))[: len(self.status)]
+    def unexplained(self, expression: str, unless: str = "") -> Int64:
+        """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and not the other."""
+        places = np.flatnonzero(self.status == UNEXPLAINED)
+        texts = self.texts.take(places) if len(places) else pa.array([], pa.string())
+        found = numbers_of(pc.match_substring_regex(texts, expression))
+        if unless:
+            found = found & ~numbers_of(pc.match_substring_regex(texts, unless))
+        lines: Int64 = places[found] + self.offset
+        return lines
 
     def doubt(self, lines: Numbers) -> None:
         """Says that lines which were skipped as unreadable may be other output, so that their shapes must decide."""
@@ -159,22 +182,26 @@ class Ledger(Rejects):
 
     # The account
 
-    def close(self, trace: Trace, clues: Clues = Clues(), *, by_line: bool = True) -> Trace:  # noqa: B008
-        """Adds the account and what was skipped to the reader's trace.
+    def close(self, trace: Trace, clues: Clues = NO_CLUES, *, rows: Numbers | None = None) -> Trace:
+        """Adds the account and what was skipped to the reader's trace, whose column `line` shows what was used.
 
-        by_line: the column `line` shows which lines were used.
+        rows: instead of that column, the line of each row from which the trace was assembled.
         """
-        if by_line and self.places is None and (line := trace.get("line")) is not None:
+        if rows is None and (line := trace.get("line")) is not None:
             self.use(line.values)
+        elif rows is not None and len(rows):
+            self._mark(rows, UNREADABLE)
+            self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
         account, set_aside = self.settle(clues, trace)
         return replace(trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside)
 
-    def settle(self, clues: Clues = Clues(), trace: Trace | None = None) -> tuple[Account, SetAsides]:  # noqa: B008
+    def settle(self, clues: Clues = NO_CLUES, trace: Trace | None = None) -> tuple[Account, SetAsides]:
         """Returns the account, and the skipped input. O(lines) in NumPy if every line is used."""
         self._mark_skipped()
-        rest = np.flatnonzero(self.status == UNEXPLAINED)
-        if len(rest):
-            self.status[rest[numbers_of(pc.match_substring_regex(self.texts.take(rest), r"^\s*$"))]] = PASSED_OVER
+        if (self.status == UNEXPLAINED).any():
+            self.ignore(self.unexplained(r"^\s*$"))
+        if clues.may_be_torn and self.data and not self.data.endswith(b"\n") and self.status[-1] == UNEXPLAINED:
+            self.status[-1] = TORN
         groups = list(self._groups(clues, trace))
         relabelled = np.zeros(len(self.status) + 1, np.int8)
         if clues.dismissed:
@@ -300,11 +327,9 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
         yield _Group(shape, judge.fields(example, shape) if judge else (), lines[rows], example)
 
 
-def count_records(rejects: Rejects, reader: str, total: int, used: int, ignored: int = 0) -> Account:
-    """Returns the account of a file whose records have no lines of their own. Each reason to skip one is a shape.
-
-    total: the number of records, counted apart from the reader.
-    """
+def count_records(rejects: Rejects, reader: str, used: int) -> Account:
+    """Returns the account of a file whose records have no lines of their own. Each reason to skip one is a shape."""
+    total, ignored = rejects.total, rejects.ignored
     skipped, shapes = rejects.result(), []
     for reason, number in rejects.whole.items():
         first = next((entry for entry in skipped.first if entry.reason == reason), None)

@@ -21,9 +21,12 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from tracekit.base.statements import Assumed
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.json_fields import MALFORMED, natural, typed
 from tracekit.formats.text import (
+    Clues,
     Rejects,
     collector_paused,
     first_line,
@@ -32,6 +35,7 @@ from tracekit.formats.text import (
     wrong_format,
 )
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.guesses import Guess
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
@@ -61,6 +65,7 @@ MESSAGES = {
 STORING = ("execute_append_entries_sync", "append", "add_configuration", "commit")
 """A follower logs these only after it has accepted the current AppendEntries."""
 UNREADABLE = "a trace line that is cut off or lacks a field"
+CLUES = Clues(suspect=r'"(?:current_view|leadership_state|commit_idx|last_idx|raft_trace)"', may_be_torn=True)
 MAX_ENTRIES = 1024
 """A line normally adds one entry. If a log grows by more than this, it becomes unknown, which bounds memory."""
 NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
@@ -68,10 +73,16 @@ NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 NEED_ELECTIONS = ("raft.leader-quorum", "raft.one-vote-per-term", "raft.vote-up-to-date")
 """A service's first leader is appointed, so a whole run may have no election."""
 INFERRED = (
-    "messages matched by content: the k-th received of identical ones follows the k-th sent (if none is duplicated)",
+    Guess(
+        Assumed.READER, "messages matched by content: the k-th received of identical ones follows the k-th sent",
+        "if none is duplicated", "",
+    ),
     "terms of log entries rebuilt by replay of lengths and messages; their commands are not recorded",
-)
-VOTES_INFERRED = "a vote that a candidate received was sent when the voter first got its request"
+)  # fmt: skip
+VOTES_INFERRED = Guess(
+    Assumed.READER, "a vote that a candidate received was sent when the voter first got its request",
+    "voters do not log it", "",
+)  # fmt: skip
 
 
 class Message(NamedTuple):
@@ -123,7 +134,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a trace event.
     """
-    data, rejects = read_bytes(path), Rejects(path.name)
+    data = read_bytes(path)
+    rejects = Ledger(path.name, NAME, data)
     builder, nodes = TraceBuilder(), defaultdict[str, _Node](_Node)
     with collector_paused():
         events = list(_events(data, rejects))
@@ -134,7 +146,7 @@ def read(path: Path) -> list[Trace]:
     elections = any(event.role == "candidate" for event in events)
     builder.run = Run(system="CCF", undecidable=NEED_CONTENTS + (() if elections else NEED_ELECTIONS))
     inferred = INFERRED + (VOTES_INFERRED,) * (len(builder) > len(events))
-    return [as_log(builder.build(at=str(path), path=str(path), set_aside=rejects.result(), inferred=inferred))]
+    return [as_log(rejects.close(builder.build(at=str(path), path=str(path), inferred=inferred), CLUES))]
 
 
 def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
@@ -147,6 +159,8 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
                     rejects.add(number, NOT_AN_EVENT, line.decode("utf-8", "replace"))
             elif "msg" in raw or "cmd" not in raw:  # the test driver also logs its commands
                 yield _event(raw["msg"], number, after_gap)
+            else:
+                rejects.ignore([number])
         except MALFORMED:
             after_gap = True
             rejects.add(number, UNREADABLE, line.decode("utf-8", "replace"))

@@ -105,7 +105,8 @@ class Judge:
         self.clues = clues
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
-        self.lines = "".join(f"\n{_plain(text)}" for text in models.take(first).to_pylist())
+        self.models = [_plain(text) for text in models.take(first).to_pylist()]
+        self.lines = "".join(f"\n{model}" for model in self.models)
         whole = [shapes.labels[code] for code in shapes.codes[first]]
         shared = commonprefix(whole)  # noqa: RUF071
         self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
@@ -119,7 +120,11 @@ class Judge:
         clues, line = self.clues, line[:MAX_LINE]
         if clues.harmless and re.search(clues.harmless, line):
             return ()
-        if (clues.suspect and re.search(clues.suspect, line)) or _GARBAGE.search(line) or self._is_part(line, shape):
+        if clues.suspect and re.search(clues.suspect, line):
+            return (ANY_FIELD,)
+        if not clues.by_likeness:
+            return ()
+        if _GARBAGE.search(line) or self._is_part(line, shape):
             return (ANY_FIELD,)
         if _STACK_TRACE.match(line) and self._message(shape) not in self.messages:
             return ()
@@ -139,7 +144,7 @@ class Judge:
             return True
         if plain in self.lines and len(re.findall(r"#|[^\W\d]+", shape)) > 1:
             return True
-        return any(len(model) > 5 and model in plain for model in self.lines.split("\n"))
+        return any(len(model) > 5 and model in plain for model in self.models)
 
     def _resembles(self, message: str) -> bool:
         words = _vocabulary(message)

@@ -12,22 +12,25 @@ from __future__ import annotations
 
 import io
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import Assumed
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.format import Format
 from tracekit.formats.matches import Matches, find_marked, skip_unmatched_lines, texts_at
-from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.text import Clues, Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks, read_clocks
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import NOT_MATCHED, Trace
@@ -53,11 +56,15 @@ SEARCH_LIMIT_S, MIN_BYTES_PER_S = 5.0, 1_000_000
 """A search may take `SEARCH_LIMIT_S` seconds, plus one for every `MIN_BYTES_PER_S` bytes. It is usually 30 times as
 fast. RE2 finds one match in linear time, but an expression can make it scan to the end of the log for every match.
 """
-INFERRED = "expression: {}, of those that are built in the one that fits best"
+CLUES = Clues(suspect=r'\{\s*\\?"[^"]*\\?"\s*:|"\s*:\s*\d+\s*[,}]', by_likeness=False)
+"""An event's text can be anything, so only the remains of a clock show that one was lost."""
 _CLOCK = re.compile(rb'(?<!\S)(\S+) \{[^{}]*"\1\\?"\s*:\s*\d')
 """Matches a host followed by a clock that contains it."""
 _VISIBLE = re.compile(rb"\S")
 _HEADER = re.compile(rb"[^\n]*\(\?P?<(?:host|clock|event)>[^\n]*")
+
+Stretch = tuple[int, int, str, Matches]
+"""One execution: its range of bytes, its label, and its events."""
 
 
 def can_read(path: Path, head: bytes) -> bool:
@@ -92,16 +99,32 @@ def read(path: Path) -> list[Trace]:
     traces = []
     for number, (begin, end, label, matches) in enumerate(stretches, 1):
         name = f"{path}#{number}" if len(stretches) > 1 else str(path)
-        rejects = Rejects(path.name)
+        rejects = _ledger(path, data, feeds, stretches, number)
+        rejects.use_between(*(np.searchsorted(feeds, matches.spans - (0, 1)) + 1).T)
         skip_unmatched_lines(data, begin, end, matches.spans, feeds, rejects, NOT_MATCHED)
         run = Run(other={"execution": label}) if label else Run()
-        traces.append(_trace(path, name, matches, feeds, rejects, run, inferred))
+        traces.append(rejects.close(_trace(path, name, matches, feeds, rejects, run, inferred), CLUES))
     if not any(len(trace) for trace in traces):
         raise wrong_format(path, NAME, first_line(data), f"events that {expression.text} finds")
     return traces
 
 
-def _search(path: Path, data: bytes) -> tuple[Expression, list[tuple[int, int, str, Matches]], tuple[str, ...]]:
+def _ledger(path: Path, data: bytes, feeds: Int64, stretches: Sequence[Stretch], number: int) -> Ledger:
+    """Returns the ledger of one execution. It includes the header or delimiter above it."""
+
+    def line_after(offset: int) -> int:
+        return offset if not offset or data[offset - 1] == ord("\n") else data.find(b"\n", offset) + 1 or len(data)
+
+    begin, end, _, _ = stretches[number - 1]
+    start = line_after(stretches[number - 2][1]) if number > 1 else 0
+    stop = line_after(end) if number < len(stretches) else len(data)
+    first, inside, after = (np.searchsorted(feeds, [start, line_after(begin), line_after(end)]) + 1).tolist()
+    ledger = Ledger(path.name, NAME, data[start:stop], first)
+    ledger.use([*range(first, inside), *range(after, after + data.count(b"\n", line_after(end), stop) + (stop > end))])
+    return ledger
+
+
+def _search(path: Path, data: bytes) -> tuple[Expression, list[Stretch], tuple[str, ...]]:
     """Returns the expression, each execution's range, label and matches, and what had to be inferred."""
     expression, delimiter, start, inferred = _header(path, data)
     stretches = [
@@ -124,11 +147,16 @@ def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int
         delimiter = compile_expression(second, (), f"{path}, line 2")
         if len(find_marked(delimiter, data, start, len(data), str(path)).spans):
             best, _ = _best_expression(data[start : start + SAMPLE])
-            return compile_expression(best, GROUPS, ""), delimiter, start, (INFERRED.format(best),)
+            return compile_expression(best, GROUPS, ""), delimiter, start, (_guess(best),)
     best, _ = _best_expression(data[:SAMPLE])
     known = compile_expression(DELIMITER, (), "")
     delimited = b"\n=== " in data or data.startswith(b"=== ")
-    return compile_expression(best, GROUPS, ""), known if delimited else None, 0, (INFERRED.format(best),)
+    return compile_expression(best, GROUPS, ""), known if delimited else None, 0, (_guess(best),)
+
+
+def _guess(expression: str) -> Guess:
+    declare = "write an expression in the file's first line"
+    return Guess(Assumed.READER, f"expression: {expression}", "the built-in one that fits best", declare)
 
 
 def _best_expression(text: bytes) -> tuple[str, int]:
@@ -190,7 +218,7 @@ def _trace(
     if ordered.processes:
         columns["vclock"] = ordered.vclock
     return assemble(
-        columns, at=name, path=name, processes=ordered.processes, run=run, set_aside=rejects.result(),
+        columns, at=name, path=name, processes=ordered.processes, run=run,
         inferred=(*inferred, *ordered.inferred),
     )  # fmt: skip
 

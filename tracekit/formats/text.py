@@ -27,6 +27,10 @@ from tracekit.trace.trace import SetAside, SetAsides
 HEAD = 1 << 16
 """A format is recognised by this many bytes from the start of the file."""
 INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
+BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'
+"""Finds the remains of a JSON object in a line."""
+CLOSES_QUOTE = r'^(?:[^"]*"[^"]*")*[^"]*"[^"]*$'
+"""Matches a line with an odd number of quotation marks."""
 MAX_FIRST_LINE = 1 << 26
 GZIP_MAGIC = b"\x1f\x8b"
 UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
@@ -192,7 +196,7 @@ def line_batches(data: bytes, size: int) -> Iterator[tuple[int, list[bytes]]]:
 
 def all_lines(data: bytes) -> pa.LargeBinaryArray:
     """Returns every line with its line feed, as an Arrow array that shares the memory of `data`."""
-    return _slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
+    return slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
 
 
 def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Array]:
@@ -206,14 +210,14 @@ def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Arra
     starts, ends = np.append(0, feeds + 1), np.append(feeds, len(data))
     filled = np.flatnonzero(ends > starts)
     if keep_ends:
-        lines = _slices(data, starts)
+        lines = slices(data, starts)
         only_trailing_empty = len(filled) and filled[-1] == len(filled) - 1
         return filled + 1, lines[: len(filled)] if only_trailing_empty else lines.take(pa.array(filled))
-    lines_and_feeds = _slices(data, np.stack([starts, ends], axis=1).reshape(-1))
+    lines_and_feeds = slices(data, np.stack([starts, ends], axis=1).reshape(-1))
     return filled + 1, lines_and_feeds.take(pa.array(2 * filled))
 
 
-def _slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
+def slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
     """Cuts `data` at the given offsets, without copying it."""
     offsets = np.append(starts, len(data))
     return pa.LargeStringArray.from_buffers(len(starts), pa.py_buffer(offsets), pa.py_buffer(data))
@@ -259,12 +263,16 @@ class Clues:
     ----------
     harmless, suspect: expressions for lines that certainly are not events, and for lines that may be. The first wins.
     by_words: whether the system's events can have any wording. If not, only damaged lines matter.
+    by_likeness: whether only events look like the lines that were used.
+    may_be_torn: whether a last line without its line feed hides nothing, because its writer was stopped.
     dismissed: the shapes that the mapping declares harmless, or None if no mapping is in use.
     """
 
     harmless: str = ""
     suspect: str = ""
     by_words: bool = False
+    by_likeness: bool = True
+    may_be_torn: bool = False
     dismissed: tuple[str, ...] | None = None
 
 
@@ -272,10 +280,16 @@ class Rejects:
     """Collects the rows and fields that a reader skips, with their line numbers.
 
     A `Ledger` also accounts for all other lines. The methods that only serve this purpose do nothing here.
+
+    Attributes
+    ----------
+    total, ignored: for `count_records`, the records in the file, counted apart from their reader, and those that no
+        check needs.
     """
 
     def __init__(self, source: str) -> None:
         self.source = source
+        self.total = self.ignored = 0
         self.counts: dict[str, int] = {}
         self.whole: dict[str, int] = {}  # the counts without single fields
         self.first: list[SetAside] = []

@@ -15,8 +15,18 @@ import numpy as np
 import orjson
 import pyarrow as pa
 
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, constant, first_line, first_lines, numbered_lines, read_bytes, wrong_format
+from tracekit.formats.text import (
+    BROKEN_JSON,
+    Clues,
+    constant,
+    first_line,
+    first_lines,
+    numbered_lines,
+    read_bytes,
+    wrong_format,
+)
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks
 from tracekit.history.canonical import json_text
 from tracekit.trace.assemble import assemble
@@ -25,6 +35,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 NAME = "tlc-ndjson"
+NOT_JSON = "not JSON"
 KINDS = {">": "send", "<": "receive"}
 EXAMPLE = '{"event": "<", "node": 0, "pkt": {"snd": 1, "rcv": 0, "msg": {"type": "pl"}, "vc": {"0": 3, "1": 2}}}'
 
@@ -44,7 +55,7 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if no line is an event.
     """
     data = read_bytes(path)
-    rejects = Rejects(path.name)
+    rejects = Ledger(path.name, NAME, data)
     events: list[dict[str, Any]] = []
     lines: list[int] = []
     run = Run()
@@ -52,14 +63,16 @@ def read(path: Path) -> list[Trace]:
         event = _event(line) if line.strip() else None
         if isinstance(event, int):
             run = Run(n=event)
+            rejects.use([number])
         elif isinstance(event, dict):
             events.append(event)
             lines.append(number)
         elif event is not None:
+            rejects.doubt([number] if event == NOT_JSON else [])
             rejects.add(number, event, line.decode("utf-8", "replace"))
     if not events:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
-    return [_trace(path, events, lines, rejects, run)]
+    return [rejects.close(_trace(path, events, lines, run), Clues(suspect=BROKEN_JSON))]
 
 
 def _event(line: bytes) -> dict[str, Any] | int | str:
@@ -67,7 +80,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
     try:
         row = orjson.loads(line)
     except orjson.JSONDecodeError:
-        return "not JSON"
+        return NOT_JSON
     if not isinstance(row, dict):
         return "not an object"
     if type(row.get("N")) is int and len(row) == 1:
@@ -83,7 +96,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
     return row
 
 
-def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], rejects: Rejects, run: Run) -> Trace:
+def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run) -> Trace:
     packets = [event["pkt"] for event in events]
     hosts = from_values([str(event["node"]) for event in events], pa.string())
     assert isinstance(hosts, Column), "texts are scalars"
@@ -101,7 +114,7 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], rejects: 
     for field in sorted({name for message in messages for name in message} - {"type"}):
         columns[f"msg.{field}"] = _scalars([message.get(field) for message in messages])
     return assemble(
-        columns, at=str(path), path=str(path), processes=ordered.processes, run=run, set_aside=rejects.result(),
+        columns, at=str(path), path=str(path), processes=ordered.processes, run=run,
         inferred=ordered.inferred,
     )  # fmt: skip
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Protocol
 
 import pyarrow as pa
@@ -15,9 +16,10 @@ from tracekit.history.intervals import REQUIRED, Values, columns_of, trace_of_op
 from tracekit.inputs.runs import read_run
 from tracekit.inputs.settings import Settings
 from tracekit.results import Result
-from tracekit.trace.parquet import from_table
+from tracekit.trace.assemble import repeated_column
+from tracekit.trace.parquet import account_of_rows, from_table
 from tracekit.trace.repetitions import without_repetitions
-from tracekit.trace.schema import FIELD, Type
+from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields
@@ -67,22 +69,31 @@ def _warn(note: str) -> None:
 
 def _read_table(source: Any) -> Trace:
     if hasattr(source, "iloc"):
+        _require_distinct([str(name) for name in source.columns])
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
         metadata = {name: text for name, text in source.attrs.items() if str(name).startswith("tracekit.")}
     else:
         table = pa.table(source)
+        _require_distinct(table.column_names)
         columns = {name: table[name].combine_chunks() for name in table.column_names}
         metadata = table.schema.metadata
     if columns.keys() >= {"process", "kind"}:
         return from_table(pa.table({name: _as_field(name, v) for name, v in columns.items()}, metadata=metadata))
     if columns.keys() >= set(REQUIRED):
-        return trace_of_operations(columns)
+        trace = trace_of_operations(columns)
+        account = account_of_rows(trace, len(columns[REQUIRED[0]]), int(trace.is_kind(Kind.INVOKE).sum()), "operations")
+        return replace(trace, accounts=(account,))
     raise TracekitError(
         "TK320", "the table has neither events nor operations", found=f"columns {', '.join(columns) or '(none)'}",
         want="events: process, kind, ... (docs/reference/trace-format.md)\n"
         "operations: client, f, key, value, start, end",
         help="rename its columns",
     )  # fmt: skip
+
+
+def _require_distinct(names: list[str]) -> None:
+    if twice := next((name for name in names if names.count(name) > 1), None):
+        raise repeated_column(twice, "table")
 
 
 def _from_pandas(series: Any) -> Values:

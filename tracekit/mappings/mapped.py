@@ -85,7 +85,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         guesses = Guesses(mapping, partial(read_with, path, data=data))
-        return rejects.close(_apply(path, guesses, table, rejects), clues_of(mapping), by_line=False)
+        return rejects.close(_apply(path, guesses, table, rejects), clues_of(mapping), rows=())
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:

@@ -21,7 +21,7 @@ from tracekit.base.arrays import Bool, Int64, difference
 from tracekit.base.threads import parallel_map
 from tracekit.formats.expressions import Expression
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
-from tracekit.formats.text import INSIDE_QUOTES, Rejects, split_lines, strip_colours
+from tracekit.formats.text import CLOSES_QUOTE, INSIDE_QUOTES, Rejects, split_lines, strip_colours
 from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.json_documents import split_documents
 from tracekit.mappings.mapping import Layout
@@ -435,6 +435,7 @@ def _account_for_long_rows(
     further = np.repeat(places + 1 - (np.cumsum(breaks) - breaks), breaks) + np.arange(breaks.sum())
     further = further[further < len(lines)]
     is_row = numbers_of(pc.count_substring(texts.take(further), delimiter)) == len(cells) - 1
+    is_row &= ~_matches(texts.take(further), CLOSES_QUOTE)
     rejects.use(lines[further])
     _select_lines(~is_row, lines[further], texts.take(further), rejects, INSIDE_QUOTES)
 

@@ -54,7 +54,7 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
             "TK204", "the mapping selects none of the spans", at=str(mapping.path),
             found=f"the spans have {', '.join(table.names())}"[:400], help="check `only` and `ignore`",
         )  # fmt: skip
-    trace = ledger.close(apply(table, ledger), clues_of(mapping))
+    trace = ledger.close(apply(table, ledger), clues_of(mapping), rows=())
     return replace(
         trace, accounts=(*spans.trace.accounts, *trace.accounts), set_aside=spans.trace.set_aside + trace.set_aside
     )

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.formats.accounting import Ledger, Messages, sample
-from tracekit.formats.text import Clues
+from tracekit.formats.text import BROKEN_JSON, Clues
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
 from tracekit.mappings.mapping import MappingFile, Source
@@ -27,7 +27,6 @@ ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
 CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "lamport", "vclock")
 """Apart from the fields of domains, the targets that make a row more than a line with a time and a writer."""
 NO_CALL = "the row names no operation (f)"
-BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'
 
 
 def clues_of(mapping: MappingFile) -> Clues:

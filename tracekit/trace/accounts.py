@@ -67,3 +67,22 @@ class Account:
             "ignored": self.ignored, "not_understood": self.not_understood,
             "shapes": [shape.to_json() for shape in self.shapes], "notes": list(self.notes),
         }  # fmt: skip
+
+
+def accounts_from_json(entries: Any) -> tuple[Account, ...]:
+    """Reads the accounts that a converted file stores. Raises ValueError if they have another form."""
+    try:
+        return tuple(
+            Account(
+                str(entry["source"]), str(entry["reader"]), str(entry["unit"]), int(entry["total"]), int(entry["used"]),
+                int(entry["ignored"]), tuple(map(_shape_from_json, entry["shapes"])), tuple(map(str, entry["notes"])),
+            )
+            for entry in entries
+        )  # fmt: skip
+    except (KeyError, TypeError, OverflowError) as error:
+        raise ValueError(error) from None
+
+
+def _shape_from_json(entry: Any) -> Shape:
+    """The line that dismisses a shape is left out, because the converted file is read without the mapping."""
+    return Shape(str(entry["example"]), str(entry["place"]), int(entry["count"]), tuple(map(str, entry["fields"])))

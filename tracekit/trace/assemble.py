@@ -20,6 +20,9 @@ SLICE = 1 << 16
 
 NO_PROCESS = "the row names no process"
 UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
+NO_SEQ = "the row has no place (seq) at its process"
+ROW_REASONS = (NO_PROCESS, UNKNOWN_KIND, NO_SEQ)
+"""Why `assemble` skips a whole row."""
 
 
 def assemble(
@@ -68,7 +71,7 @@ def assemble(
     bad |= log.rows(~bad & (kind < 0), UNKNOWN_KIND, columns["kind"])
     seq = columns.get("seq")
     if isinstance(seq, Column):
-        bad |= log.rows(~bad & (~seq.present | (seq.values < 0)), "the row has no place (seq) at its process", seq)
+        bad |= log.rows(~bad & (~seq.present | (seq.values < 0)), NO_SEQ, seq)
     order, components = process_order(_in_order_of_appearance(process_column), processes)
     place = {name: code for code, name in enumerate(order)}
     table = np.array([place.get(name, -1) for name in names] + [-1], np.int32)
@@ -174,9 +177,9 @@ def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
             )
 
 
-def repeated_column(name: str, at: str) -> TracekitError:
-    """Returns error TK104 for a table in which two columns have the same name."""
-    return TracekitError("TK104", f"two columns are named {name}", at=at, help="rename or remove one of them")
+def repeated_column(name: str, at: str, code: str = "TK104") -> TracekitError:
+    """Returns the error for a table in which two columns have the same name."""
+    return TracekitError(code, f"two columns are named {name}", at=at, help="rename or remove one of them")
 
 
 def other_header(at: str) -> TracekitError:

@@ -15,8 +15,10 @@ import pyarrow.parquet as pq
 
 from tracekit.base.threads import prefetch
 from tracekit.errors import TracekitError
-from tracekit.trace.assemble import assemble
+from tracekit.trace.accounts import Account, Shape, accounts_from_json
+from tracekit.trace.assemble import ROW_REASONS, assemble, repeated_column
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
+from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.output import write_whole
 from tracekit.trace.run import Run
@@ -69,22 +71,48 @@ def _read(file: pq.ParquetFile, place: str, columns: Collection[str] | None, pro
         wanted = [n for n in schema.names if columns is None or n in columns or n in REQUIRED or n == "seq"]
         if len(set(wanted)) != len(wanted):
             twice = next(name for name in wanted if wanted.count(name) > 1)
-            raise TracekitError("TK104", f"column {twice} stands in the file twice", at=place)
-        processes = _processes(metadata, place)
+            raise repeated_column(twice, place)
+        processes, rows = _processes(metadata, place), file.metadata.num_rows
         run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
         data, processes, twice_named = _read_columns(file, wanted, processes, place, progress)
     unsigned = _handle_unsigned(schema, data)
-    return assemble(
+    trace = assemble(
         data,
         at=place,
         processes=processes,
         run=run,
-        set_aside=_read_skipped(metadata) + SetAsides.of(twice_named),
+        set_aside=SetAsides.of(twice_named),
         path=place,
         complete=metadata.get("tracekit.complete") == "true",
         inferred=inferred,
         unsigned=unsigned,
     )
+    accounts, unreadable = _read_accounts(metadata)
+    return replace(
+        trace,
+        set_aside=_read_skipped(metadata) + unreadable + trace.set_aside,
+        accounts=(*accounts, account_of_rows(trace, rows, len(trace), "a table" if place == "table" else "parquet")),
+    )
+
+
+def account_of_rows(trace: Trace, total: int, used: int, reader: str) -> Account:
+    """Returns the account of a table from which a trace was assembled. Each reason to skip a row is a shape."""
+    source, skipped = Path(trace.path or "table").name, trace.set_aside
+    places = {entry.reason: entry.place for entry in reversed(skipped.first)}
+    counts = {reason: skipped.counts[reason] for reason in ROW_REASONS if reason in skipped.counts}
+    if lost := total - used - sum(counts.values()):
+        counts["rows that gave no event"] = lost
+    shapes = (Shape(reason, places.get(reason, source), number, (ANY_FIELD,)) for reason, number in counts.items())
+    return Account(source, reader, "row", total, used, 0, tuple(sorted(shapes, key=lambda shape: shape.count)))
+
+
+def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAsides]:
+    """Returns the accounts of the input from which the file was converted. A damaged entry counts as skipped."""
+    text = metadata.get("tracekit.accounts", "[]")
+    try:
+        return accounts_from_json(json.loads(text)), SetAsides()
+    except (ValueError, RecursionError):
+        return (), SetAsides.of([SetAside("metadata tracekit.accounts", "the entry cannot be read", text[:120])])
 
 
 def _open(path: Path) -> pq.ParquetFile:

@@ -28,6 +28,9 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
+CSV_METADATA = "tracekit.metadata"
+"""The column in whose first row a CSV file keeps the metadata that a verdict depends on."""
+
 NOT_AN_EVENT = "not a history line"
 NO_EVENT = "other output"
 NOT_MATCHED = "the expression finds no event here"
@@ -418,6 +421,8 @@ def metadata_of(trace: Trace) -> dict[str, str]:
             {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
         ]
         metadata["tracekit.set_aside"] = _json({"counts": dict(trace.set_aside.counts), "first": first})
+    if accounts := [account.to_json() for account in trace.accounts if account.not_understood]:
+        metadata["tracekit.accounts"] = _json(accounts)
     return metadata
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.formats.checkers.sessions import Accesses, Text, integers, runs, starts_with_match
+from tracekit.formats.checkers.sessions import Accesses, Text, integers, runs, starts_with_match, with_lines
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
 from tracekit.trace.trace import Trace
@@ -21,7 +21,8 @@ def read(path: Path) -> list[Trace]:
     at = text.find(b"rw")
     key, value = map(integers, text.fields(b"rw-=", 2))
     session, txn = runs(text.count(b"=", at)), text.count(b"-=", at)
-    return [Accesses(session, txn, text.has(b"w", at), key, value, line=text.count(b"\n", at) + 1).trace(path, "nil")]
+    steps = Accesses(session, txn, text.has(b"w", at), key, value, line=text.count(b"\n", at) + 1)
+    return [with_lines(steps.trace(path, "nil"), steps, "awdit", text.data, r"^\s*(?:-+|=+)\s*$")]
 
 
 FORMAT = Format(

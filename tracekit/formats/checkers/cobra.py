@@ -17,7 +17,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.formats.checkers.sessions import Accesses, malformed, unpack_at
+from tracekit.formats.checkers.sessions import Accesses, malformed, unpack_at, with_records
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_binary
 from tracekit.trace.columns import Column
@@ -71,16 +71,22 @@ def read(path: Path) -> list[Trace]:
             found=f"{count(others, 'other log')} beside it", help=f"name the folder instead: {path.parent}",
         )  # fmt: skip
     logs = _logs(path) if path.is_dir() else [path]
-    tables = [_read_accesses(log) for log in logs]
+    tables, counts = zip(*map(_read_accesses, logs), strict=True)
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
     txn, write, key, version = np.concatenate(tables, axis=1)
     value = Column(version, (write == 1) | ~isin(version, (INITIAL, ABSENT)))
     steps = Accesses(session, txn * len(logs) + session, write == 1, Column(key), value)
-    return [steps.trace(path, "nil", [log.stem for log in logs])]
+    trace = steps.trace(path, "nil", [log.stem for log in logs])
+    for log, numbers in zip(logs, counts, strict=True):
+        trace = with_records(trace, log.name, "cobra", *numbers)
+    return [trace]
 
 
-def _read_accesses(log: Path) -> Int64:
-    """Returns each access's transaction number, write flag, key and write id, shape (4, n)."""
+def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
+    """Returns each access's transaction number, write flag, key and write id, shape (4, n).
+
+    Also returns how many records the log has, how many of them are used, and how many are the collector's signals.
+    """
     data = read_binary(log)
     end, time = _intact_prefix(data)
     if end < len(data):
@@ -93,7 +99,9 @@ def _read_accesses(log: Path) -> Int64:
     ends, write = ends[step], letter[step] == ord("W")
     version, key = unpack_at(data, ends - 24, ">i8"), unpack_at(data, ends - 16, ">i8")
     signal = ~write & isin(version, COLLECTOR) & (unpack_at(data, ends - 32, ">i8") == INITIAL)
-    return np.stack([np.cumsum(~step)[step], write, key, version])[:, ~signal]
+    table = np.stack([np.cumsum(~step)[step], write, key, version])[:, ~signal]
+    bounds = int(isin(letter, tuple(b"SC")).sum())
+    return table, (len(sizes), table.shape[1] + bounds, int(signal.sum()))
 
 
 FORMAT = Format(

@@ -23,6 +23,8 @@ from tracekit.formats.checkers.sessions import (
     runs,
     starts_with_match,
     unpack_at,
+    with_lines,
+    with_records,
 )
 from tracekit.formats.format import Format
 from tracekit.formats.text import collector_paused, read_binary, read_bytes
@@ -42,7 +44,8 @@ LENGTH = struct.Struct("<Q")
 def read_text(path: Path) -> list[Trace]:
     """Reads the history in a ``*.hist`` file. O(n log n). Raises TracekitError like `Text` and `Accesses.trace`."""
     line = rf"(?:\[\s*{STEP}(?:\s+{STEP})*\s*\]!?\s*)+|-+"
-    text = Text.of_lines(path, re.sub(rb"//.*", b"", read_bytes(path)), line, f"transactions such as {TEXT}, or ---")
+    data = read_bytes(path)
+    text = Text.of_lines(path, re.sub(rb"//.*", b"", data), line, f"transactions such as {TEXT}, or ---")
     at = text.find(b":=")[::2]
     keys, values = text.fields(b"[]!:=-", 2)
     txn = text.count(b"]", at)
@@ -51,7 +54,7 @@ def read_text(path: Path) -> list[Trace]:
         _versions(values), text.has(b"!", text.find(b"]") + 1)[txn],
         text.count(b"\n", at) + 1,
     )  # fmt: skip
-    return [steps.trace(path, "nil")]
+    return [with_lines(steps.trace(path, "nil"), steps, "dbcop-text", data, r"^\s*-+\s*(?://.*\s*)?$")]
 
 
 def _is_json(path: Path, head: bytes) -> bool:
@@ -68,13 +71,15 @@ def read_json(path: Path) -> list[Trace]:
     """
     # Keep only the numbers, the brackets, and one letter each of Read, Write, null, "committed" and false.
     others = bytes(set(range(256)) - set(b"0123456789:[]RW?cf"))
-    text = Text(_json_sessions(path).replace(b"null", b"?").translate(None, others))
+    data = read_bytes(path)
+    text = Text(_json_sessions(path, data).replace(b"null", b"?").translate(None, others))
     at, opens = text.find(b"RW"), text.find(b"[")
     depth = np.arange(len(opens)) - text.count(b"]", opens)
     session, txn = (np.searchsorted(opens[depth == level], at) - 1 for level in (1, 2))
     keys, values = text.fields(b":[]RWcf", 2)
     aborted = text.has(b"f", text.find(b"c") + 2)[txn]
-    return [Accesses(session, txn, text.has(b"W", at), integers(keys), _versions(values), aborted).trace(path, "nil")]
+    trace = Accesses(session, txn, text.has(b"W", at), integers(keys), _versions(values), aborted).trace(path, "nil")
+    return [with_records(trace, path.name, "dbcop-json", data.count(b'"variable"'), len(at))]
 
 
 def _versions(words: pa.Array) -> Column:
@@ -96,9 +101,9 @@ def _json_grammar() -> tuple[str, str]:
     return txn.replace(" ", r"\s*"), list_of(list_of(txn)).replace(" ", r"\s*")
 
 
-def _json_sessions(path: Path) -> bytes:
+def _json_sessions(path: Path, data: bytes) -> bytes:
     """Returns the sessions in the form of `_json_grammar`. dbcop's own output needs no parsing, which is slow."""
-    data, (txn, grammar) = read_bytes(path), _json_grammar()
+    txn, grammar = _json_grammar()
     start, end = data.find(b"["), data.rfind(b"]") + 1
     with suppress(orjson.JSONDecodeError):
         plain = pc.match_substring_regex(pa.scalar(data[start:end], pa.large_binary()), f"^{grammar}$").as_py()
@@ -153,7 +158,8 @@ def read_bincode(path: Path) -> list[Trace]:
     write, succeeded, committed = flags == 1
     kept = succeeded | ~committed  # a failed access in a committed transaction had no effect
     key, value = (integers(pa.array(unpack_at(data, at[kept] + offset, "<u8"))) for offset in (1, 9))
-    return [Accesses(session[txn[kept]], txn[kept], write[kept], key, value, ~committed[kept]).trace(path, "0")]
+    trace = Accesses(session[txn[kept]], txn[kept], write[kept], key, value, ~committed[kept]).trace(path, "0")
+    return [with_records(trace, path.name, "dbcop-bincode", int(size.sum()), len(key), int((~kept).sum()))]
 
 
 def _bincode_transactions(path: Path, data: bytes) -> Int64:

@@ -14,8 +14,9 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, coded, constant, first_line, numbered_lines, read_bytes, wrong_format
+from tracekit.formats.text import Clues, coded, constant, first_line, numbered_lines, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
@@ -50,7 +51,9 @@ def read(path: Path) -> list[Trace]:
     header = _HEADER.match(data)
     if header is None:
         raise wrong_format(path, NAME, first_line(data), "# queue, # stack or # priorityqueue as the first line")
-    rejects = Rejects(path.name)
+    rejects = Ledger(path.name, NAME, data)
+    rejects.use([1])
+    rejects.ignore(rejects.unexplained(r"^\s*#"))
     rows: list[tuple[str, str, str, str]] = []
     lines: list[int] = []
     for number, raw in numbered_lines(data):
@@ -58,6 +61,7 @@ def read(path: Path) -> list[Trace]:
         match = _LINE.fullmatch(line)
         if match is None:
             if line.strip() and not line.lstrip().startswith("#"):
+                rejects.doubt([number])
                 rejects.add(number, "not a line of method, value, start and end", line)
         elif match[1] not in METHODS:
             rejects.add(number, "a method that is not known", line)
@@ -69,7 +73,7 @@ def read(path: Path) -> list[Trace]:
     return [_trace(path, MODELS[header[1].decode()], rows, np.array(lines, np.int64), rejects)]
 
 
-def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines: Int64, rejects: Rejects) -> Trace:
+def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines: Int64, rejects: Ledger) -> Trace:
     methods = [row[0] for row in rows]
     numbers = np.array([row[1:] for row in rows], np.int64).reshape(-1, 3)
     twice = np.repeat(np.arange(len(rows)), 2)
@@ -87,11 +91,12 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
         "source": constant(path.name, len(twice)),
         "line": Column(lines[twice]),
     }
-    return assemble(
-        columns, at=str(path), path=str(path), run=Run(model=model), set_aside=rejects.result(),
+    trace = assemble(
+        columns, at=str(path), path=str(path), run=Run(model=model),
         inferred=("clients: each operation its own, for the file names none",
                   "real time: at equal times an end comes before a start, as fastlin has it"),
     )  # fmt: skip
+    return rejects.close(trace, Clues(suspect=r"\d\s+\d+\s*$"))
 
 
 def _ranks(time: Int64, invoke: NDArray[np.bool_]) -> Int64:

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, order_by
-from tracekit.formats.checkers.sessions import Accesses, Text, column, integers, starts_with_match
+from tracekit.formats.checkers.sessions import Accesses, Text, column, integers, starts_with_match, with_lines
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
 from tracekit.trace.columns import numbers_of, texts_of
@@ -39,7 +39,8 @@ def read(path: Path) -> list[Trace]:
         session.values[order], txn[order], text.has(b"w", at[order]), integers(keys).take(order),
         integers(values).take(order), aborted[order], text.count(b"\n", at)[order] + 1,
     )  # fmt: skip
-    return [steps.trace(path, "0", [f"s{name}" for name in texts_of(session)])]
+    trace = steps.trace(path, "0", [f"s{name}" for name in texts_of(session)])
+    return [with_lines(trace, steps, "plume", text.data)]
 
 
 def _number_by_appearance(numbers: Int64) -> Int64:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -17,7 +18,8 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.errors import TracekitError
-from tracekit.formats.text import all_lines, coded, constant, first_line
+from tracekit.formats.accounting import Ledger, count_records
+from tracekit.formats.text import Clues, Rejects, all_lines, coded, constant, first_line
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
@@ -68,6 +70,24 @@ class Accesses:
         if self.line is not None:
             columns |= {"source": constant(path.name, len(first)), "line": Column(self.line[first])}
         return assemble(columns, at=str(path), path=str(path), run=Run(model=f"rw-register:initial={initial}"))
+
+
+def with_lines(trace: Trace, steps: Accesses, name: str, data: bytes, separators: str = "") -> Trace:
+    """Adds the account of a text, in which every line has an access, matches `separators`, or is a comment."""
+    ledger = Ledger(Path(trace.path or "").name, name, data)
+    assert steps.line is not None, "a text has lines"
+    ledger.use(steps.line)
+    if separators:
+        ledger.use(ledger.unexplained(separators))
+        ledger.ignore(ledger.unexplained(r"^\s*//"))
+    return ledger.close(trace, Clues(suspect="."))
+
+
+def with_records(trace: Trace, source: str, name: str, total: int, used: int, ignored: int = 0) -> Trace:
+    """Adds the account of a file without lines."""
+    rejects = Rejects(source)
+    rejects.total, rejects.ignored = total, ignored
+    return replace(trace, accounts=(*trace.accounts, count_records(rejects, name, used)))
 
 
 @immutable_value

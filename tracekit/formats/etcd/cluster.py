@@ -10,6 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
+from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
 from tracekit.formats.etcd.elections import Elections
 from tracekit.formats.etcd.interleave import records_before
@@ -19,6 +20,7 @@ from tracekit.formats.text import coded, collector_paused
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column
+from tracekit.trace.guesses import Guess
 from tracekit.trace.join import join
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Fragment, SetAsides, Trace
@@ -30,7 +32,10 @@ NEED_LOGS = ("raft.election-safety", "raft.leader-*", "raft.vote-up-to-date", "r
 NEED_WALS = ("raft.log-matching", "raft.state-machine-safety", "raft.commit-*", "raft.truncate-on-conflict",
              "raft.leader-append-only", "raft.leader-completeness")  # fmt: skip
 """The checks that cannot be decided without AppendEntries, which etcd does not record, or without one kind of file."""
-INTERLEAVED = "each member's log lines and write-ahead log are interleaved by term, vote and last entry"
+INTERLEAVED = Guess(
+    Assumed.READER, "each member's log lines and write-ahead log are interleaved by term, vote and last entry",
+    "its records have no times", "",
+)  # fmt: skip
 
 
 def as_fragment(path: Path, files: Sequence[File]) -> Trace:
@@ -81,7 +86,8 @@ def _servers(files: Sequence[File]) -> Trace:
     )
     set_aside = sum((file.set_aside for file in files), SetAsides.of(elections.set_aside))
     inferred = (INTERLEAVED,) * any(len(wals[member]) for member in elections.steps)
-    return replace(trace, run=run, set_aside=set_aside, inferred=(*trace.inferred, *inferred))
+    accounts = tuple(account for file in files for account in file.accounts)
+    return replace(trace, run=run, set_aside=set_aside, accounts=accounts, inferred=(*trace.inferred, *inferred))
 
 
 def _member(member: str, elections: Elections, wal: Wal) -> Trace:

@@ -8,18 +8,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
 import orjson
 
 from tracekit.errors import TracekitError
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.json_fields import MALFORMED, natural, typed
-from tracekit.formats.text import Rejects, collector_paused, first_line, read_bytes, wrong_format
+from tracekit.formats.text import BROKEN_JSON, Clues, collector_paused, first_line, read_bytes, wrong_format
+from tracekit.trace.accounts import Account
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
-from tracekit.trace.trace import NOT_AN_EVENT, Trace
+from tracekit.trace.trace import NOT_AN_EVENT, SetAsides, Trace
 
 Row = dict[str, Any]
 
@@ -79,24 +83,12 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if there is no record, TK236 if the file holds only one client of a report.
     """
-    rejects, builder = Rejects(path.name), TraceBuilder(run=Run(model="cas-register"))
-    requests: list[Request] = []
+    builder, requests = TraceBuilder(run=Run(model="cas-register")), list[Request]()
     with collector_paused():
-        for file in _files(path) if path.is_dir() else [path]:
-            rejects.source = f"{file.parent.name}/{file.name}" if path.is_dir() else file.name
-            for line, text in _records(read_bytes(file)):
-                origin = {"source": rejects.source, "line": line}
-                try:
-                    record = orjson.loads(text)
-                    if "Request" not in record:
-                        requests.append(_request(record, origin))
-                        continue
-                    watcher = file.parent.name if file.parent.name.startswith("client-") else "watcher"
-                    for row in list(_watch(record)):
-                        builder.add({"process": watcher, "kind": "internal", **origin, **row})
-                except MALFORMED:
-                    why = "a record that is cut off or lacks a field" if b'":' in text or b"{" in text else NOT_AN_EVENT
-                    rejects.add(line, why, " ".join(text[:400].decode("utf-8", "replace").split()))
+        settled = [
+            _read_file(file, f"{file.parent.name}/{file.name}" if path.is_dir() else file.name, requests, builder)
+            for file in (_files(path) if path.is_dir() else [path])
+        ]
         for row in _history(requests):
             builder.add(row)
     if not requests and not len(builder):
@@ -109,7 +101,31 @@ def read(path: Path) -> list[Trace]:
             help=f"name the report's folder: tracekit analyze {path.absolute().parent.parent}",
         )  # fmt: skip
     inferred = (INFERRED,) * bool(requests)
-    return [builder.build(at=str(path), path=str(path), set_aside=rejects.result(), inferred=inferred)]
+    set_aside = sum((skipped for _, skipped in settled), SetAsides())
+    trace = builder.build(at=str(path), path=str(path), set_aside=set_aside, inferred=inferred)
+    return [replace(trace, accounts=tuple(account for account, _ in settled))]
+
+
+def _read_file(file: Path, source: str, requests: list[Request], builder: TraceBuilder) -> tuple[Account, SetAsides]:
+    """Adds a file's requests to a list, and its watches to the trace."""
+    data = read_bytes(file)
+    ledger, ranges = Ledger(source, NAME, data), []
+    watcher = file.parent.name if file.parent.name.startswith("client-") else "watcher"
+    for line, text in _records(data):
+        origin = {"source": source, "line": line}
+        try:
+            record = orjson.loads(text)
+            if "Request" in record:
+                for row in list(_watch(record)):
+                    builder.add({"process": watcher, "kind": "internal", **origin, **row})
+            else:
+                requests.append(_request(record, origin))
+            ranges.append((line, line + text.rstrip().count(b"\n")))
+        except MALFORMED:
+            why = "a record that is cut off or lacks a field" if b'":' in text or b"{" in text else NOT_AN_EVENT
+            ledger.add(line, why, " ".join(text[:400].decode("utf-8", "replace").split()))
+    ledger.use_between(*np.array(ranges, np.int64).reshape(-1, 2).T)
+    return ledger.settle(Clues(suspect=BROKEN_JSON))
 
 
 def _records(data: bytes) -> Iterator[tuple[int, bytes]]:

@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.formats.text import Rejects, first_line, read_bytes
+from tracekit.formats.accounting import Ledger
+from tracekit.formats.text import Clues, Rejects, first_line, read_bytes
 from tracekit.formats.times import iso_time, scale
+from tracekit.trace.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides
 
 ID, NUMBER = "[0-9a-f]{1,16}", "[0-9]{1,18}"
@@ -42,6 +45,11 @@ PATTERNS = {
     what: re.compile(re.sub(r"(?<!P)<(\w+)>", rf"(?P<\1>{NUMBER})", sentence).replace("@", f"(?P<peer>{ID})"))
     for what, sentence in SENTENCES.items()
 }
+OTHER_MESSAGE = r'"msg": ?"(?:[^"\\]|\\.)*"'
+ELECTION = (
+    r'became (?:lead|cand|foll)|(?:leader|candidate|follower) at term \d+"|cast MsgVote|MsgVote (?:for|request to) '
+)
+"""Any message is harmless, unless it has a part of a sentence about an election."""
 TIME = re.compile(rb'"ts": ?"?([-+:.\dTZ]{1,40})')
 CLUSTER = re.compile(rf'"cluster-id": ?"({ID})"'.encode())
 PUBLISHED = re.compile(rf'"\{{Name:([\w.-]{{1,64}}) [^"\n]*", ?"request-path": ?"/0/members/({ID})/'.encode())
@@ -91,6 +99,7 @@ class ServerLog:
     names: Mapping[str, str]
     set_aside: SetAsides
     data: bytes
+    accounts: tuple[Account, ...] = ()
 
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
         """Returns the last line between two steps that is older than `time_ns` and was written before any relaunch."""
@@ -113,7 +122,8 @@ def read_logs(path: Path) -> list[ServerLog]:
     ------
     TracekitError: TK233 if no line is about Raft.
     """
-    data, rejects = read_bytes(path), Rejects(path.name)
+    data = read_bytes(path)
+    rejects = Ledger(path.name, "etcd-server-log", data)
     members: dict[str, list[Step]] = {}
     for member, step in _steps(path, data, rejects):
         _append(members.setdefault(member, []), step)
@@ -128,10 +138,12 @@ def read_logs(path: Path) -> list[ServerLog]:
     cluster = match[1].decode() if (match := CLUSTER.search(data)) else ""
     names = {member.decode(): name.decode() for name, member in PUBLISHED.findall(data)}
     own = data if len(members) == 1 else b""
-    return [
-        ServerLog(path, member, cluster, steps, names, SetAsides() if i else rejects.result(), own)
-        for i, (member, steps) in enumerate(members.items())
-    ]
+    rejects.ignore(rejects.unexplained(OTHER_MESSAGE, unless=ELECTION))
+    account, set_aside = rejects.settle(Clues(suspect=ELECTION, may_be_torn=True))
+    first, *others = (
+        ServerLog(path, member, cluster, steps, names, SetAsides(), own) for member, steps in members.items()
+    )
+    return [replace(first, set_aside=set_aside, accounts=(account,)), *others]
 
 
 def _steps(path: Path, data: bytes, rejects: Rejects) -> Iterator[tuple[str, Step]]:
@@ -144,6 +156,7 @@ def _steps(path: Path, data: bytes, rejects: Rejects) -> Iterator[tuple[str, Ste
         if not match or not hit[3]:
             rejects.add(line, TORN if done == len(data) else "a line about Raft that cannot be understood", text)
             continue
+        rejects.use([line])
         time_ns = _time(data, start, done) or _time(data, done, done + len(data[done : done + 200].partition(b"\n")[0]))
         fields = {k: v if k in ("peer", "voters") else int(v) for k, v in match.groupdict().items()}
         repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen  # by a log shipper

@@ -13,11 +13,13 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.formats.text import coded, constant, first_line, read_binary, wrong_format
+from tracekit.formats.accounting import count_records
+from tracekit.formats.text import Rejects, coded, constant, first_line, read_binary, wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
+from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-from tracekit.trace.trace import TORN, SetAside, SetAsides
+from tracekit.trace.trace import TORN, SetAsides
 
 SEGMENT_START = rb"[\x04-\x08]\0{6}[\0\x81-\x84]\x08\x04\x10"
 """A segment begins with a record that holds only a checksum."""
@@ -46,6 +48,7 @@ class Segment:
     checksums: tuple[int, int]
     names: Mapping[str, str]
     set_aside: SetAsides
+    accounts: tuple[Account, ...] = ()
 
 
 def hexadecimal(number: int) -> str:
@@ -67,7 +70,8 @@ def read_segment(path: Path) -> Segment:
     used = _used_length(data)
     records = np.empty((len(data) // SMALLEST_FRAME, 4), np.int64)
     count, end, checksum = kernels("etcd_wal", work=used // 8).decode(data, _crc_table(), records)
-    rest = []
+    rejects = Rejects(str(path))
+    rejects.total = count + (end < used)
     if end < used or count < 2:
         reason = _why_unfinished(data, end, used)
         if not reason or count < 2:
@@ -78,11 +82,12 @@ def read_segment(path: Path) -> Segment:
                 found="a record that is malformed or does not match its checksum (CRC-32C)",
                 help=f"copy the file again, or analyse the intact part: the first {end} bytes of the unpacked file",
             )
-        rest = [SetAside(f"{path}:{count + 1}", reason, f"{used - end:,} bytes from byte {end:,} on")]
+        rejects.add(count + 1, reason, f"{used - end:,} bytes from byte {end:,} on")
     names = {member.decode(): name.decode() for member, name in PUBLISHED.findall(data, 0, end)}
     member, cluster = hexadecimal(records[1, VALUE]), hexadecimal(records[1, INDEX])
     checksums = int(records[0, VALUE]), checksum
-    return Segment(path, member, cluster, records[:count], checksums, names, SetAsides.of(rest))
+    account = count_records(rejects, "etcd-wal", count)
+    return Segment(path, member, cluster, records[:count], checksums, names, rejects.result(), (account,))
 
 
 def _used_length(data: bytes) -> int:

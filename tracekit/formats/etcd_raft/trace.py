@@ -20,13 +20,16 @@ from typing import Any
 
 import orjson
 
+from tracekit.base.statements import Assumed
 from tracekit.base.words import count
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.etcd_raft.crashes import undone_lines
 from tracekit.formats.etcd_raft.events import Event, Message
 from tracekit.formats.etcd_raft.logs import Replay
 from tracekit.formats.etcd_raft.members import Configurations
 from tracekit.formats.format import Format
 from tracekit.formats.text import (
+    Clues,
     Rejects,
     collector_paused,
     first_line,
@@ -37,6 +40,7 @@ from tracekit.formats.text import (
 )
 from tracekit.formats.times import scale
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.guesses import Guess
 from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, TORN, SkipKind, Trace
@@ -62,9 +66,14 @@ MESSAGES = {
     "MsgPreVote": "raft.pre_vote", "MsgPreVoteResp": "raft.pre_vote_response",
 }  # fmt: skip
 INFERRED = (
-    "messages matched by content: the k-th received of identical ones follows the k-th sent, or else the last one",
+    Guess(
+        Assumed.READER,
+        "messages matched by content: the k-th received of identical ones follows the k-th sent, or else the last one",
+        "they have no ids", "",
+    ),
     "terms of log entries rebuilt by replay of lengths and messages; their commands are not recorded",
-)
+)  # fmt: skip
+CLUES = Clues(suspect=r'"(?:nid|role|conf)": ?["\[]|"tag": ?"trace"', may_be_torn=True)
 NOT_JSON = "not JSON"
 NEED_CONTENTS = ("raft.log-matching", "raft.state-machine-safety")
 """Without the contents of entries, these checks can find a violation but never rule one out."""
@@ -82,7 +91,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a trace event.
     """
-    data, rejects, logs = read_bytes(path), Rejects(path.name), defaultdict[str, list[Event]](list)
+    data, logs = read_bytes(path), defaultdict[str, list[Event]](list)
+    rejects = Ledger(path.name, NAME, data)
     with collector_paused():
         for event in _events(data, rejects):
             logs[event.process].append(event)
@@ -97,9 +107,10 @@ def read(path: Path) -> list[Trace]:
                 builder.add(rows.row(event))
     if not events:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+    rejects.use(list(undone))
     lost = f"left out: {count(len(undone), 'step')} that a crash undid before anybody heard of them"
     inferred = INFERRED + (lost,) * bool(undone)
-    trace = builder.build(at=str(path), path=str(path), set_aside=rejects.result(), inferred=inferred)
+    trace = rejects.close(builder.build(at=str(path), path=str(path), inferred=inferred), CLUES)
     if number := rows.configurations.unexplained:
         why = f"configurations in the logs are not rebuilt: the recorded changes do not explain line {number}"
         columns = {name: column for name, column in trace.columns.items() if name != "raft.entry_configurations"}

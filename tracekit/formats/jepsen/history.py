@@ -11,20 +11,27 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, isin
+from tracekit.base.statements import Assumed
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import NULL, JsonColumn
-from tracekit.formats.jepsen.scan import REASONS, Maps, is_json, scan
+from tracekit.formats.jepsen.order import real_time
+from tracekit.formats.jepsen.scan import NO_MAP, REASONS, Maps, is_json, scan
 from tracekit.formats.jepsen.values import independent, pair_values, transactions, without
-from tracekit.formats.text import Rejects, coded, constant, first_line, read_bytes, wrong_format
+from tracekit.formats.text import Clues, coded, constant, first_line, read_bytes, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
+from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import FIELD, NEMESIS
 from tracekit.trace.trace import Trace
 
 NAME = "jepsen-edn"
 EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3}"
 KINDS = ("invoke", "ok", "fail", "info")
+BETWEEN = r"^(?:[\s,()\[\]]|;[^\n]*|#[A-Za-z]\w*[./][\w./-]+)*$"
+"""Matches what may be between operations: brackets, comments and tags."""
+CLUES = Clues(suspect=r'[:"](?:type|process|value|index|time|f|invoke|ok|fail|info)\b|[\]}]\s*$')
 _BEFORE = re.compile(rb"(?:\xef\xbb\xbf)?(?:[\s,(\[]|;[^\n]*\n|#[\w./-]+)*\{")
 _TYPE = re.compile(rb':type\s+:(?:invoke|ok|fail|info)\b|"type"\s*:\s*"(?:invoke|ok|fail|info)"')
 _PROCESS = re.compile(rb':process\s+[:"\d-]|"process"\s*:\s*["\d-]')
@@ -38,10 +45,10 @@ def can_read(path: Path, head: bytes) -> bool:
 class _Rows:
     """Tracks which maps are usable operations, and records the others as skipped."""
 
-    def __init__(self, maps: Maps, rejects: Rejects) -> None:
+    def __init__(self, maps: Maps, rejects: Ledger) -> None:
         self.maps = maps
         self.rejects = rejects
-        self.lines = maps.lines()
+        self.lines = rejects.in_ranges(maps.spans, BETWEEN)
         self.usable = np.ones(len(self.lines), np.bool_)
 
     def skip(self, rows: Bool | list[int], reason: str) -> None:
@@ -68,10 +75,12 @@ def read(path: Path) -> list[Trace]:
     """
     data = read_bytes(path)
     maps = scan(data, is_json(data), keep=("value",))
-    rejects = Rejects(path.name)
+    rejects = Ledger(path.name, NAME, maps.source.data)
     rows = _Rows(maps, rejects)
     for status, reason in REASONS.items():
         rows.skip(maps.status == status, reason)
+    rejects.doubt(rows.lines[maps.status == NO_MAP])
+    _ignore_discarded(maps, rejects)
     rows.skip(rows.absent("process"), "the operation names no process")
     kind = maps.names("type")
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
@@ -80,21 +89,30 @@ def read(path: Path) -> list[Trace]:
         raise wrong_format(path, NAME, first_line(data), f"operations such as  {EXAMPLE}")
     columns, inferred = _columns(path, maps, rows, kind)
     if maps.open > 0:
-        rejects.add(data.count(b"\n") + 1, "the list of operations is not closed: its end may be missing")
+        rejects.add(len(rejects.status) + 1, "the list of operations is not closed: its end may be missing")
     kept = np.flatnonzero(rows.usable)
-    columns["index"], order = _index(columns.pop("index", None), rows.usable)
     always_kept = {"value"} & maps.kept.keys()  # nil is a result too
     columns = {
         name: column.take(kept) for name, column in columns.items() if name in always_kept or column.present[kept].any()
     }
-    return [assemble(columns, at=str(path), path=str(path), set_aside=rejects.result(), inferred=(*inferred, *order))]
+    trace = assemble(columns, at=str(path), path=str(path), inferred=inferred)
+    return [real_time(rejects.close(trace, CLUES, rows=rows.lines[kept]))]
+
+
+def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
+    """Ignores the lines of the forms that ``#_`` discards."""
+    if not len(marked := rejects.unexplained("#_")):
+        return
+    starts = np.append(maps.lines(), len(rejects.status) + 1)
+    for line in marked.tolist():
+        rejects.ignore(range(line, line + 1 if rejects.places is not None else starts[np.searchsorted(starts, line)]))
 
 
 def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
     """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
     process, f = maps.names("process"), maps.names("f")
     invoke = (kind.values == kind.code("invoke")) & rows.usable
-    fault, inferred = _faults(maps, process, invoke, rows.usable)
+    fault, inferred = _faults(process, kind, f, rows.usable)
     spans = maps.kept.get("value", np.full((len(process), 2), -1, np.int64))
     client = without(spans, fault | ~rows.usable)
     bad = maps.bad
@@ -106,7 +124,8 @@ def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[st
     if split is not None:
         columns["key"] = JsonColumn.of(maps.source, split[0], bad.setdefault).key()
         client, new = split[1:]
-        inferred += ("keys: every value is a pair [key value], as jepsen.independent writes them",)
+        chosen, evidence = "keys: every value is a pair [key value]", "as jepsen.independent writes them"
+        inferred += (Guess(Assumed.READER, chosen, evidence, "give every operation a :key"),)
     elif "key" in maps.columns:
         columns["key"] = maps.columns["key"].key()
     values, others = (JsonColumn.of(maps.source, without(s, have), bad.setdefault).column() for s in (client, new))
@@ -117,18 +136,24 @@ def _columns(path: Path, maps: Maps, rows: _Rows, kind: Column) -> tuple[dict[st
         columns["f"] = _only(columns["f"], ~fault)
     columns["process"] = _replace_rows(process, fault, NEMESIS)
     columns["kind"] = _replace_rows(kind, fault, "fault")
-    columns["source"], columns["line"] = constant(path.name, len(process)), Column(rows.lines)
+    columns["source"], columns["line"] = constant(path.name, len(process)), Column(rows.rejects.line_of(rows.lines))
     rows.skip(list(bad), f"a value that is not {'JSON' if maps.source.json else 'EDN'}")
     return {**_others(maps), **columns}, inferred
 
 
-def _faults(maps: Maps, process: Column, invoke: Bool, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
-    """Returns the rows of processes that are not clients. Jepsen numbers its clients, but other tools may name them."""
+def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
+    """Returns the rows of processes that are not clients. Jepsen numbers its clients, but other tools may name them.
+
+    A process with a name is a client if it invokes something, or completes an operation of a kind that others invoke.
+    """
     named = np.array([re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False])
-    invokes = np.zeros(len(named), np.bool_)
-    invokes[process.values[invoke]] = True
-    inferred = ("clients: processes that are no numbers and invoke operations",) if (named & invokes).any() else ()
-    return (named & ~invokes)[process.values] & usable, inferred
+    invoke, ok = (kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok"))
+    calls = np.zeros(len(named), np.bool_)
+    calls[process.values[invoke]] = True
+    if (unsure := ok & (named & ~calls)[process.values]).any():
+        calls[process.values[unsure & isin(f.values, f.values[invoke])]] = True
+    guess = Guess(Assumed.READER, "clients: also processes with names", "they call operations", "number the clients")
+    return (named & ~calls)[process.values] & usable, (guess,) if (named & calls).any() else ()
 
 
 def _others(maps: Maps) -> dict[str, AnyColumn]:
@@ -142,14 +167,6 @@ def _others(maps: Maps) -> dict[str, AnyColumn]:
             values.column() if values.is_number else values.names()
         )
     return columns
-
-
-def _index(recorded: AnyColumn | None, usable: Bool) -> tuple[Column, tuple[str, ...]]:
-    """Returns the recorded index, or file order if any operation lacks one."""
-    if isinstance(recorded, Column) and recorded.present[usable].all():
-        return recorded, ()
-    why = "" if recorded is None else f", for {int((~recorded.present[usable]).sum())} have no :index"
-    return Column(np.cumsum(usable) - 1), (f"real time: the order of the operations in the file{why}",)
 
 
 def _only(column: AnyColumn, rows: Bool) -> Column:

@@ -8,12 +8,13 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.json_columns import JsonColumn, Source
 from tracekit.formats.jepsen.scan import BYTES_PER_STEP, canonical_edn
 from tracekit.formats.jepsen.values import transactions
 from tracekit.formats.matches import find_all, skip_unmatched_lines, texts_at
-from tracekit.formats.text import Rejects, coded, constant, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.text import Clues, coded, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -30,6 +31,12 @@ LINE = re.compile(
     rb"(?P<value>[^\t\n]*[^\s])[ ]*(?:\t(?P<error>[^\n]*))?$",
     re.MULTILINE,
 )
+CLUES = Clues(
+    harmless=r":nemesis|:type :|^\s*[\[{(#]\S*:|jepsen\.util - nemesis",
+    suspect=r"(?:^|\s):(?:invoke|ok|fail|info)\s+:|\t:[^\t]*\t|jepsen\.(?:util|print)(?: +-|:) \d+\s*(?::|$)",
+    may_be_torn=True,
+)
+"""The analysis at the end of a log quotes operations, as maps."""
 COLON = ord(":")
 
 
@@ -51,7 +58,7 @@ def read(path: Path) -> list[Trace]:
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
-    rejects = Rejects(path.name)
+    rejects = Ledger(path.name, NAME, data)
     feeds = offsets_of(b"\n", data)
     skip_unmatched_lines(data, 0, len(data), spans[:, 0], feeds, rejects, NOT_AN_EVENT)
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
@@ -64,12 +71,8 @@ def read(path: Path) -> list[Trace]:
     columns |= {
         "index": Column(np.arange(len(kept))), "line": Column(lines[kept]), "source": constant(path.name, len(kept))
     }  # fmt: skip
-    return [
-        assemble(
-            columns, at=str(path), path=str(path), set_aside=rejects.result(),
-            inferred=(index_from_line_order(),),
-        )
-    ]  # fmt: skip
+    trace = assemble(columns, at=str(path), path=str(path), inferred=(index_from_line_order(),))
+    return [rejects.close(trace, CLUES)]
 
 
 def _line(data: bytes, span: Int64) -> str:

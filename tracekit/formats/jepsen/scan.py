@@ -23,10 +23,10 @@ BYTES_PER_STEP = 4
 OPERATIONS, PAIRS = 1 << 16, 1 << 19
 """The maximum numbers of operations and of key-value pairs in a batch."""
 
-UNUSUAL = 1
+UNUSUAL, NO_MAP = 1, 2
 REASONS = {
     UNUSUAL: "a key that is no string",
-    2: "not an operation (a map)",
+    NO_MAP: "not an operation (a map)",
     3: "the operation is not closed, or its brackets do not match",
     4: "a key without a value",
     5: "a key stands twice",

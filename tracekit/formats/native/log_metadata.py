@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 from tracekit.errors import TracekitError
 from tracekit.formats.native.json_values import ARROW, JSON, KEY, Want
 from tracekit.formats.text import Rejects
+from tracekit.trace.accounts import Account, accounts_from_json
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION, Type
-from tracekit.trace.trace import SetAside, SetAsides
+from tracekit.trace.trace import SetAside, SetAsides, Trace
 
 TYPES = {*ARROW, JSON, KEY, Type.TEXT_OR_INT.value}
-KNOWN = ("run", "processes", "columns", "set_aside")
+KNOWN = ("run", "processes", "columns", "set_aside", "accounts")
 CONTRADICTION = "a line of metadata that contradicts an earlier one"
 
 
@@ -38,6 +40,7 @@ class Metadata:
         self.processes: list[str] = []
         self.columns: dict[str, Want] = {}
         self.set_aside = SetAsides()
+        self.accounts: tuple[Account, ...] = ()
         self._unclosed = False
         self._ended = False
 
@@ -57,6 +60,10 @@ class Metadata:
     def inferred(self) -> tuple[str, ...]:
         """What the reader had to assume."""
         return () if self.sections else (f"schema version {VERSION} (not declared)",)
+
+    def add_history(self, trace: Trace) -> Trace:
+        """Adds what was skipped or not understood in the input from which this file was converted."""
+        return replace(trace, set_aside=self.set_aside + trace.set_aside, accounts=(*self.accounts, *trace.accounts))
 
     def event(self) -> None:
         """Notes an event, which reopens a log that was closed."""
@@ -89,7 +96,7 @@ class Metadata:
             value = row.get(f"tracekit.{name}")
             if value is None:
                 continue
-            if name not in self.raw:
+            if name not in self.raw or name == "accounts":
                 self.raw[name] = value
                 getattr(self, f"_take_{name}")(value, at)
             elif value != self.raw[name]:
@@ -124,6 +131,12 @@ class Metadata:
             self.set_aside = SetAsides({str(k): int(v) for k, v in value["counts"].items()}, first)
         except (ValueError, KeyError, TypeError, AttributeError, OverflowError):
             raise _malformed("set_aside", value, '{"counts": {reason: count}, "first": [...]}', at) from None
+
+    def _take_accounts(self, value: Any, at: str) -> None:
+        try:
+            self.accounts += accounts_from_json(value)
+        except ValueError:
+            raise _malformed("accounts", value, "a list like `inputs` in the JSON result", at) from None
 
 
 def _malformed(name: str, value: Any, want: str, at: str) -> TracekitError:

@@ -17,12 +17,16 @@ import orjson
 
 from tracekit.base.nesting import MAX_DEPTH, too_deep
 from tracekit.errors import TracekitError
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
+from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
 from tracekit.formats.native.log_metadata import Metadata
 from tracekit.formats.text import (
-    Rejects,
+    BROKEN_JSON,
+    HEAD,
+    Clues,
     collector_paused,
     constant,
     first_line,
@@ -93,18 +97,23 @@ class _Log:
     def __init__(self, path: Path, data: bytes) -> None:
         self.path = path
         self.data = data
-        self.rejects = Rejects(path.name)
+        self.rejects = Ledger(path.name, NAME, data)
         self.metadata = Metadata(str(path), self.rejects)
         self.lines: list[int] = []
         self.fields: dict[str, Values | Objects | Clocks] = {}
         self.torn: tuple[int, bytes] | None = None
         self.last: dict[str, Any] = {}
+        self.ambiguous: dict[int, str] = {}
 
     def parse(self) -> None:
         """Reads every line as an event or as metadata, or skips it."""
+        keys = {
+            key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', self.data[:HEAD])
+        } & domain_fields().keys()
+        self.ambiguous = {row + 1: key for row, key in repeated_keys(self.rejects.texts, {*FIELD, *keys}).items()}
         for first, lines in line_batches(self.data, BATCH):
             rows = _parse_lines(lines)
-            if all(type(row) is dict and "kind" in row for row in rows):
+            if not self.ambiguous and all(type(row) is dict and "kind" in row for row in rows):
                 self._classify_bad_line(rows[0])
                 self.metadata.event()
                 self._add(rows, range(first, first + len(rows)))
@@ -133,9 +142,13 @@ class _Log:
                 self.torn = number, line
                 continue
             self._classify_bad_line(row)
-            if COMPLETE in row and len(row) == 1:
+            if number in self.ambiguous:
+                self.rejects.add(number, REPEATED_KEY.format(self.ambiguous[number]), line.decode())
+            elif COMPLETE in row and len(row) == 1:
+                self.rejects.use([number])
                 self.metadata.end(row[COMPLETE], number)
             elif _is_header(row):
+                self.rejects.use([number])
                 self.metadata.begin(row, number)
             else:
                 self.metadata.event()
@@ -155,6 +168,7 @@ class _Log:
         (number, line), self.torn = self.torn, None
         torn = not self.data.endswith(b"\n") if following is None else following.get("kind") in ("crash", "restart")
         torn = torn or (following is not None and _continues(self.last, following))
+        self.rejects.doubt([] if torn else [number])
         self.rejects.add(number, TORN if torn else NOT_JSON, line.decode("utf-8", "replace"))
 
     def _add(self, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
@@ -227,9 +241,11 @@ class _Log:
             processes=processes,
             run=metadata.run,
             path=at,
-            set_aside=metadata.set_aside + self.rejects.result(),
             complete=metadata.complete,
             inferred=metadata.inferred,
+        )
+        trace = metadata.add_history(
+            self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=self.lines)
         )
         if metadata.typed:
             trace = replace(trace, columns={k: column for k, column in trace.columns.items() if k not in added})

@@ -16,15 +16,27 @@ import pyarrow.compute as pc
 import pyarrow.csv
 from numpy.typing import NDArray
 
+from tracekit.errors import TracekitError
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import TRANSACTION, Objects, Values, quote
-from tracekit.formats.text import Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
-from tracekit.trace.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.formats.native.log_metadata import Metadata
+from tracekit.formats.text import (
+    CLOSES_QUOTE,
+    INSIDE_QUOTES,
+    Clues,
+    constant,
+    first_line,
+    offsets_of,
+    read_bytes,
+    wrong_format,
+)
+from tracekit.trace.assemble import assemble, other_header, repeated_column
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
 from tracekit.trace.join import as_log
 from tracekit.trace.schema import FIELD, KINDS, Type
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import CSV_METADATA, Trace
 from tracekit.vocabulary import domain_fields
 
 NAME = "tracekit-csv"
@@ -59,8 +71,12 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of list clocks.
     """
     data = read_bytes(path)
-    rejects = Rejects(path.name)
-    table, lines = _table(path, data, rejects)
+    rejects = Ledger(path.name, NAME, data)
+    table, lines = _without_headers(*_table(path, data, rejects), rejects)
+    metadata = Metadata(str(path), rejects)
+    if CSV_METADATA in table.column_names:
+        _read_metadata(table[CSV_METADATA], lines, metadata)
+        table = table.drop_columns([CSV_METADATA])
     columns: dict[str, AnyColumn] = {}
     clocks: Clocks | None = None
     for name, cells in zip(table.column_names, table.columns, strict=True):
@@ -80,13 +96,36 @@ def read(path: Path) -> list[Trace]:
         columns |= {"vclock": column} if processes else {}
     if not {"source", "line"} & columns.keys():
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
-    trace = assemble(
-        columns, at=str(path), path=str(path), processes=processes, set_aside=rejects.result(), complete=False
-    )
-    return [as_log(trace)]
+    trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False)
+    return [as_log(metadata.add_history(rejects.close(trace, Clues(by_words=True), rows=lines)))]
 
 
-def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray[np.int64]]:
+def _read_metadata(cells: pa.ChunkedArray, lines: NDArray[np.int64], metadata: Metadata) -> None:
+    """Reads what ``convert`` notes in a column of its own if the verdict depends on it."""
+    for row in np.flatnonzero(numbers_of(cells.is_valid().combine_chunks())).tolist():
+        try:
+            metadata.begin(dict(orjson.loads(cells[row].as_py())), int(lines[row]))
+        except (ValueError, TypeError):
+            raise TracekitError(
+                "TK107", f"the column {CSV_METADATA} is damaged", at=f"{metadata.at}, line {lines[row]}",
+                want="a JSON object", help="convert the original log again",
+            ) from None  # fmt: skip
+
+
+def _without_headers(table: pa.Table, lines: NDArray[np.int64], rejects: Ledger) -> tuple[pa.Table, NDArray[np.int64]]:
+    """Removes the copies of the header that concatenating files leaves. Raises TracekitError TK104 if one differs."""
+    names, header = table.column_names, np.zeros(len(table), np.bool_)
+    candidates = pc.is_in(table["kind"], pa.array(names)).combine_chunks()
+    for row in np.flatnonzero(numbers_of(candidates)).tolist():
+        cells = [column[row].as_py() or "" for column in table.columns]
+        if cells != names and sorted(cells) == sorted(names):
+            raise other_header(f"{rejects.source}, line {lines[row]}")
+        header[row] = cells == names
+    rejects.use([1, *lines[header]])
+    return (table.filter(~header), lines[~header]) if header.any() else (table, lines)
+
+
+def _table(path: Path, data: bytes, rejects: Ledger) -> tuple[pa.Table, NDArray[np.int64]]:
     """Returns all cells as strings, and the line number of each row."""
     bad: list[tuple[int, str]] = []
 
@@ -98,8 +137,10 @@ def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray
         header = next(csv.reader([data.split(b"\n", 1)[0].decode()]), [])
     except csv.Error:
         header = []
-    if "process" not in header or "kind" not in header or len(set(header)) != len(header):
+    if "process" not in header or "kind" not in header:
         raise wrong_format(path, NAME, first_line(data), f"a table such as\n{EXAMPLE}")
+    if len(set(header)) != len(header):
+        raise repeated_column(next(name for name in header if header.count(name) > 1), f"{path}, line 1", "TK201")
     try:
         table = pyarrow.csv.read_csv(
             pa.BufferReader(data),
@@ -117,9 +158,21 @@ def _table(path: Path, data: bytes, rejects: Rejects) -> tuple[pa.Table, NDArray
     for number, text in bad:
         if number is not None and 2 <= number <= len(lines) + 1:
             kept[number - 2] = False
+            rejects.doubt([] if "," in text else [int(lines[number - 2])])
             rejects.add(int(lines[number - 2]), WRONG_WIDTH, text)
+    if b'"' in data:
+        _account_for_long_rows(lines, len(header), rejects)
     lines = lines[kept]
     return table, lines if len(lines) == len(table) else np.arange(2, len(table) + 2)
+
+
+def _account_for_long_rows(starts: NDArray[np.int64], columns: int, rejects: Ledger) -> None:
+    """Enters the further lines of cells with line breaks. A stray quote can make such a cell of whole rows."""
+    rejects.use([1])
+    rejects.use(starts)
+    rows = rejects.unexplained(rf"^(?:[^,]*,){{{min(columns - 1, 1000)}}}", unless=CLOSES_QUOTE)
+    rejects.use(rejects.unexplained(r"\S"))
+    rejects.add_many(rows.tolist(), INSIDE_QUOTES, lambda k: rejects.texts[int(rows[k]) - 1].as_py().strip())
 
 
 def _lines(data: bytes) -> NDArray[np.int64]:

@@ -60,7 +60,7 @@ def read(path: Path) -> list[Trace]:
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
     spans.resolve_places(np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64))
-    return [spans.trace(path, "Jaeger")]
+    return [spans.trace(path, "Jaeger", NAME)]
 
 
 def _process(process: Any) -> tuple[str, str]:

@@ -23,10 +23,15 @@ from tracekit.formats.text import (
 )
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
+from tracekit.trace.trace import NO_EVENT
 
 BLOCK, BATCH = 1 << 22, 1 << 16
 """Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast."""
 TRUNCATED, NOT_JSON = "the document is cut off", "not JSON"
+STRAY = "a record outside the lists that the format has"
+SPAN_KEYS = (b'"spanId"', b'"spanID"', b'"span_id"', b'"traceId"')
+OTHER_SIGNALS = ("resourceMetrics", "resourceLogs", "resourceProfiles", "resource_metrics", "resource_logs")
+"""OpenTelemetry's metrics and logs may be in the same file, and refer to spans."""
 STRINGS = re.compile(rb'"(?:[^"\\]|\\.)*"?', re.DOTALL)
 CLOSING = {b"{": b"}", b"[": b"]"}
 
@@ -104,6 +109,7 @@ class _Reader:
     ) -> None:
         self.key = np.frombuffer(key, np.uint8)
         self.document, self.rejects, self.may_be_unclosed = document, rejects, may_be_unclosed
+        self.marks = (b'"ph"',) if may_be_unclosed or key == b"traceEvents" else SPAN_KEYS
         self.by_line = False
         self.state = np.zeros(6, np.int64)
         self.state[LINE] = self.line = 1
@@ -132,6 +138,7 @@ class _Reader:
             self.safe = len(self.around)
             self.waiting.append((text[start:end], self.runs, lines[records : records + held].copy()))
             records += held
+            self.rejects.total += held
             self.runs += 1
         rest = int(self.state[PLACE])
         self.around += text[done:rest]
@@ -148,21 +155,40 @@ class _Reader:
             before, text, safe = text[:start], text[start:], safe - start
             for number, noise in numbered_lines(before, first=line):
                 if noise.strip():
-                    self.rejects.add(number, NOT_JSON, noise[:SHOWN].decode("utf-8", "replace"))
+                    self._skip_text(number, noise.decode("utf-8", "replace"))
             line += before.count(b"\n")
         shown = text.strip()[:SHOWN].decode("utf-8", "replace")
         if torn and shown:
             if shown[0] not in "{[":
-                self.rejects.add(line, NOT_JSON, shown)
-            elif not self.may_be_unclosed:
-                self.rejects.add(line, TRUNCATED, shown)
+                self._skip_text(line, text.strip().decode("utf-8", "replace"))
+            elif not self.may_be_unclosed or b"{" in text[max(safe, 0) :]:
+                self._skip(line, TRUNCATED, shown)
             text = _close_brackets(text[: max(safe, 0)])
         if text.strip():
             value = loads(text)
             if value is None:
-                self.rejects.add(line, NOT_JSON, shown)
+                self._skip(line, NOT_JSON, shown)
             else:
+                self._count_others(text, value, line, has_records=safe > 0)
                 self.document(value, line)
+
+    def _skip(self, line: int, reason: str, text: str) -> None:
+        """Skips something that is not one of the records found."""
+        self.rejects.total += 1
+        self.rejects.add(line, reason, text)
+
+    def _skip_text(self, line: int, text: str) -> None:
+        self._skip(line, NOT_JSON if re.search(r'[{}]|": ?', text) else NO_EVENT, text[:SHOWN])
+
+    def _count_others(self, text: bytes, value: Any, line: int, *, has_records: bool) -> None:
+        """Counts the records that a document has outside the arrays that were read, by the keys that every one has."""
+        other_signal = isinstance(value, dict) and not value.keys().isdisjoint(OTHER_SIGNALS)
+        strays = 0 if other_signal else max(text.count(key) for key in self.marks)
+        for _ in range(strays):
+            self._skip(line, STRAY, text.strip()[:SHOWN].decode("utf-8", "replace"))
+        if not strays and not has_records:
+            self.rejects.total += 1
+            self.rejects.ignored += 1
 
     def end(self, rest: bytes) -> None:
         """Handles the end of the file."""

@@ -64,7 +64,7 @@ def read(path: Path) -> list[Trace]:
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
     spans.resolve_places(np.array([place_of_run.get(k, -1) for k in range(runs)], np.int64))
-    return [spans.trace(path, "OpenTelemetry")]
+    return [spans.trace(path, "OpenTelemetry", NAME)]
 
 
 def _objects(value: Any) -> list[dict[str, Any]]:

@@ -56,7 +56,7 @@ def read(path: Path) -> list[Trace]:
         _Reader(stream, path, spans).read()
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
-    return [spans.trace(path, "OpenTelemetry")]
+    return [spans.trace(path, "OpenTelemetry", NAME)]
 
 
 class _Damaged(Exception):
@@ -83,8 +83,10 @@ class _Reader:
                 for number, size in self._fields(int.from_bytes(first + self._take(3))):
                     if number == RESOURCE_SPANS:
                         self._resource(size)
+                    else:
+                        self._skip(self.offset, "a part of the request at this byte has an unknown type")
         except _Damaged:
-            self.spans.rejects.add(self.offset, "the file is cut off or damaged from this byte on")
+            self._skip(self.offset, "the file is cut off or damaged from this byte on")
         self._flush()
         self.spans.resolve_places(np.array(self.places, np.int64))
 
@@ -124,8 +126,12 @@ class _Reader:
         try:
             return [message.FromString(self._take(size))]
         except DecodeError:
-            self.spans.rejects.add(self.offset - size, "the protobuf message at this byte is damaged")
+            self._skip(self.offset - size, "the protobuf message at this byte is damaged")
             return []
+
+    def _skip(self, offset: int, reason: str) -> None:
+        self.spans.rejects.total += 1
+        self.spans.rejects.add(offset, reason)
 
     def _varint(self) -> int:
         number = 0
@@ -144,6 +150,7 @@ class _Reader:
 
     def _gather(self, scope: ScopeSpans) -> None:
         scope.DiscardUnknownFields()  # after this, serializing writes only fields of the right types
+        self.spans.rejects.total += len(scope.spans)
         self.waiting += scope.SerializeToString()
         self.owners += [len(self.places) - 1] * len(scope.spans)
         if len(self.waiting) >= BATCH:

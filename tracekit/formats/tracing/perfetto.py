@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
+from dataclasses import replace
 from itertools import count as numbers
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
+from tracekit.formats.accounting import count_records
 from tracekit.formats.format import Format
 from tracekit.formats.text import (
     Rejects,
@@ -46,6 +48,8 @@ PHASES = {
     **dict.fromkeys("iIRbne", (INSTANT,)),
 }  # fmt: skip
 """The entries for each phase. Asynchronous slices (b, n, e) may change threads, so their parts become instants."""
+OTHER_PHASES = tuple("MCPNODVvc()STpF=")
+"""Metadata, counters, samples, objects, memory dumps and deprecated phases, which order no events."""
 VERBS = {"b": "begins ", "e": "ends "}
 OPEN_END = 1 << 62
 ENTRY = np.dtype([(name, np.int64) for name in ("what", "thread", "time", "end", "name", "flow", "line")])
@@ -76,7 +80,7 @@ def read(path: Path) -> list[Trace]:
     entries = np.concatenate([np.empty(0, ENTRY), *log.entries])
     if (entries["what"] == END).all():
         raise wrong_format(path, NAME, first_line(head), f"trace events, as in  {EXAMPLE}")
-    return [_trace(path, log, entries)]
+    return [replace(_trace(path, log, entries), accounts=(count_records(log.rejects, NAME, log.used),))]
 
 
 class _Log:
@@ -89,13 +93,19 @@ class _Log:
         self.names: defaultdict[str, int] = defaultdict(numbers().__next__)
         self.flows: defaultdict[tuple[Any, ...], int] = defaultdict(numbers().__next__)
         self.labels: dict[Any, str] = {}  # keyed by pid, or by (pid, tid)
-        self.skipped = 0
+        self.skipped = self.used = 0
 
     def add(self, records: Records) -> None:
         entries = []
         for event, line in zip(records.values, records.line.tolist(), strict=True):
             try:
-                entries += self._entries(event, line)
+                if event and event.get("ph") not in (*PHASES, *OTHER_PHASES):
+                    self.rejects.add(line, "the trace event has no known phase (ph)")
+                elif some := self._entries(event, line):
+                    entries += some
+                    self.used += 1
+                else:
+                    self.rejects.ignored += 1
             except (KeyError, TypeError, ValueError, OverflowError):
                 self.rejects.add(line, "the trace event lacks a field, or has one of a wrong type")
         self.entries.append(np.array(entries, ENTRY))

@@ -64,6 +64,7 @@ def _merge_spans(traces: Sequence[Trace]) -> Trace:
         merged,
         run=replace(traces[0].run, coverage=dict.fromkeys(merged.processes, whole) if declared else {}),
         set_aside=sum((trace.set_aside for trace in (*traces, merged)), SetAsides()),
+        accounts=tuple(account for trace in traces for account in trace.accounts),
         complete=all(trace.complete for trace in traces),
         inferred=tuple(dict.fromkeys(phrase for trace in (*traces, merged) for phrase in trace.inferred)),
     )

@@ -19,6 +19,7 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
+from tracekit.formats.accounting import count_records
 from tracekit.formats.text import Rejects, coded, constant, first_line, wrong_format
 from tracekit.formats.times import scale
 from tracekit.formats.tracing.attributes import Attributes
@@ -126,7 +127,7 @@ class Spans:
             places = np.where(places < 0, self.place(""), places)
         self.numbers["place"] = [places[given] for given in self.numbers["place"]]
 
-    def trace(self, path: Path, format: str) -> Trace:
+    def trace(self, path: Path, format: str, reader: str = "") -> Trace:
         """Returns all spans as one execution, and skips those without an id or a start. O(n log n)."""
         self.pack()
         ids, rows = _text(self.texts.pop("id") + self.texts.pop("parent")), np.arange(self.count)
@@ -134,7 +135,9 @@ class Spans:
         text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}  # equal ids get equal codes
         text["source"] = _text(self.sources) if self.sources else constant(path.name, self.count)
         numbers = {name: np.concatenate([np.empty(0, np.int64), *arrays]) for name, arrays in self.numbers.items()}
-        return _TraceMaker(self, text, numbers).trace(path, format)
+        maker = _TraceMaker(self, text, numbers)
+        trace = maker.trace(path, format)
+        return replace(trace, accounts=(count_records(self.rejects, reader, len(maker.kept) + maker.repeated),))
 
 
 def no_spans(path: Path, name: str, example: str) -> TracekitError:
@@ -214,6 +217,7 @@ class _TraceMaker:
     def __init__(self, spans: Spans, text: dict[str, Column], numbers: dict[str, Int64]) -> None:
         self.spans, self.text, self.number = spans, text, numbers
         self.inferred: list[str] = []
+        self.repeated = 0
         self.kept = self._usable()
         kind = numbers["kind"]
         self.family = Family(
@@ -245,7 +249,8 @@ class _TraceMaker:
         order = np.lexsort(same)
         again = np.all([np.diff(column[order].astype(np.int64)) == 0 for column in same], axis=0)
         if again.any():
-            self.inferred.append(f"{count(int(again.sum()), 'span')} recorded again, counted once")
+            self.repeated = int(again.sum())
+            self.inferred.append(f"{count(self.repeated, 'span')} recorded again, counted once")
             first = np.sort(order[np.append(True, ~again)])
             self.kept, f = self.kept[first], self.family
             self.family = Family(f.trace[first], f.id[first], f.parent[first], f.kind[first], f.place[first])

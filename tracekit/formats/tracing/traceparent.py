@@ -17,8 +17,18 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.statements import Assumed
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, coded, first_line, read_bytes, split_lines, strip_colours, wrong_format
+from tracekit.formats.text import (
+    Clues,
+    coded,
+    first_line,
+    read_bytes,
+    split_lines,
+    strip_colours,
+    wrong_format,
+)
 from tracekit.formats.times import nanoseconds
 from tracekit.formats.tracing.span_table import cells
 from tracekit.formats.values import Values
@@ -28,6 +38,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import combined, text_codes
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column, from_arrow, numbers_of
+from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace
@@ -35,6 +46,10 @@ from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace
 NAME, SYSTEM = "traceparent", "W3C Trace Context"
 EXAMPLE = "2026-03-01T10:00:00.120Z service=shop calling bank 00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
 CONTEXT = r"\b(?:[0-9a-e][0-9a-f]|f[0-9a-e])-(?P<found>[0-9a-f]{32}-[0-9a-f]{16})-[0-9a-f]{2}\b"
+CLUES = Clues(
+    harmless=r"-0{32}-|-0{16}-", suspect=r"\b00-[0-9a-f]{8}|-[0-9a-f]{16}-0[01]\b", by_likeness=False, may_be_torn=True
+)
+"""A line without a traceparent matters only if it has the remains of one."""
 FIELD = r'(?:^|[\s{,])"?(?:%s)(?:"\s*:\s*|=)"?'
 """Matches the start of a field in JSON or logfmt."""
 PROCESSES = (
@@ -65,8 +80,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK101 or TK202 if the file cannot be read, TK201 if no line has a traceparent.
     """
-    data, rejects = read_bytes(path), Rejects(path.name)
-    numbers, every = split_lines(strip_colours(data))
+    data = strip_colours(read_bytes(path))
+    rejects, (numbers, every) = Ledger(path.name, NAME, data), split_lines(data)
     context = _find(every, CONTEXT)
     valid = numbers_of(pc.invert(pc.match_substring_regex(context, "^0+-|-0+$")).fill_null(False))
     if not valid.any():
@@ -84,7 +99,7 @@ def read(path: Path) -> list[Trace]:
         "source": pa.repeat(path.name, len(lines)),
         "line": numbers[valid],
     })  # fmt: skip
-    return [_trace(table, str(path), rejects.result(), one_file=True)]
+    return [rejects.close(_trace(table, str(path), SetAsides(), one_file=True), CLUES)]
 
 
 def is_log(trace: Trace) -> bool:
@@ -104,7 +119,8 @@ def merge(traces: Sequence[Trace]) -> Trace:
         for trace in traces
     ]
     path = ", ".join(Path(trace.path or "a trace").name for trace in traces)
-    return _trace(pa.concat_tables(tables), path, sum((t.set_aside for t in traces), SetAsides()), one_file=False)
+    merged = _trace(pa.concat_tables(tables), path, sum((t.set_aside for t in traces), SetAsides()), one_file=False)
+    return replace(merged, accounts=tuple(account for trace in traces for account in trace.accounts))
 
 
 def _find(lines: pa.Array, pattern: str) -> pa.Array:
@@ -143,7 +159,7 @@ def _with_messages(trace: Trace, sends: Int64, receives: Int64) -> Trace:
     message[sends] = message[receives] = sends
     peer[receives] = trace.process[sends]
     more = {"message": Column(message, message >= 0), "peer": coded(trace.processes, peer)}
-    assumed = "each traceparent was sent by the process that logged it first"
+    assumed = Guess(Assumed.READER, "each traceparent was sent by the process that logged it first", "assumed", "")
     return replace(trace, kind=kind, columns={**trace.columns, **more}, inferred=(assumed,))
 
 

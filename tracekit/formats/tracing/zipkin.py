@@ -45,7 +45,7 @@ def read(path: Path) -> list[Trace]:
             _add(spans, records)
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
-    return [spans.trace(path, "Zipkin")]
+    return [spans.trace(path, "Zipkin", NAME)]
 
 
 def _process(value: dict[str, Any]) -> tuple[str, str]:

@@ -9,8 +9,9 @@ from typing import Any
 
 import numpy as np
 
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import Rejects, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.text import Clues, Rejects, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.times import iso_time
 from tracekit.formats.zookeeper.ensemble import SERVER, as_fragment
 from tracekit.trace.builder import TraceBuilder
@@ -33,6 +34,12 @@ LAYOUT = r"\b(?:TRACE|DEBUG|INFO|WARN|ERROR) +(?:\[.*?\] - |[\w.$]+ - )?"
 """Matches the prefix of a message. Clients choose the paths that get logged, so a phrase counts only right after it."""
 LOGGER = r"(?: \(org\.apache\.[\w.$]+\))?\s*"
 """Matches the suffix that Kafka's log layout adds."""
+ABOUT_ZAB = (
+    r"Have quorum|of supporters|FOLLOWING - L|New election|Starting quorum peer|Getting a (?:diff|snapshot)"
+    r"|Truncating log"
+)
+"""Matches parts of the messages, which show a damaged one. Any other message is harmless."""
+CLUES = Clues(harmless=rf"{LAYOUT}.*(?:Path:|[ :']/)\S*(?:{ABOUT_ZAB})", suspect=ABOUT_ZAB, may_be_torn=True)
 SIGNATURE = (
     rb"(?m)^[^{\n]{0,200}?\b(?:DEBUG|INFO|WARN) .{0,300}?"
     rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
@@ -55,7 +62,8 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if the file is not a server log.
     """
-    data, rejects, builder = read_bytes(path), Rejects(path.name), TraceBuilder()
+    data, builder = read_bytes(path), TraceBuilder()
+    rejects = Ledger(path.name, NAME, data)
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
     if not rows and not can_read(path, data):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
@@ -66,7 +74,8 @@ def read(path: Path) -> list[Trace]:
         started.add(process)
         builder.add({**row, "process": process, "kind": "restart" if restart else "internal", "source": path.name})
     times = [row["time_ns"] or 0 for row in rows] or [0]
-    trace = builder.build(at=str(path), path=str(path), set_aside=rejects.result())
+    rejects.ignore(rejects.unexplained(LAYOUT, unless=ABOUT_ZAB))
+    trace = rejects.close(builder.build(at=str(path), path=str(path)), CLUES)
     return [as_fragment(trace, times[0], times[-1])]
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -15,6 +16,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bytes, Int64, factorize, isin
+from tracekit.formats.accounting import count_records
 from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, constant, first_line, read_binary, wrong_format
 from tracekit.formats.zookeeper.ensemble import DISK, as_fragment
@@ -22,7 +24,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.kernels.zookeeper import FRAME, HEADER
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import from_arrow
-from tracekit.trace.trace import TORN, Trace
+from tracekit.trace.trace import TORN, SetAsides, Trace
 
 NAME = "zookeeper-txnlog"
 MAGIC, FILE_HEADER = b"ZKLG\0\0\0\2", 16
@@ -61,14 +63,16 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if a file does not start like a transaction log.
     """
     logs = [file for _, file in _files(path, "log")] if path.is_dir() else [path]
-    snapshots, rejects = _files(path, "snapshot"), Rejects(path.name)
+    snapshots, skipped = _files(path, "snapshot"), [Rejects(str(file)) for file in logs]
     rows = [{"name": "zab.snapshot", "zab.zxid": zxid, "source": file.name} for zxid, file in snapshots]
-    tables = [pa.Table.from_pylist(rows), *(_transactions(file, rejects) for file in logs)]
+    tables = [pa.Table.from_pylist(rows), *map(_transactions, logs, skipped)]
     table = pa.concat_tables(tables, promote_options="default")
     columns = {name: from_arrow(table[name]) for name in table.column_names}
     process = _server([logs[0], *(file for _, file in snapshots[:1])])
     columns |= {"process": constant(process, len(table)), "kind": constant("internal", len(table))}
-    trace = assemble(columns, at=str(path), path=str(path), set_aside=rejects.result())
+    accounts = (count_records(rejects, NAME, len(part)) for rejects, part in zip(skipped, tables[1:], strict=True))
+    set_aside = sum((rejects.result() for rejects in skipped), SetAsides())
+    trace = replace(assemble(columns, at=str(path), path=str(path), set_aside=set_aside), accounts=tuple(accounts))
     first = table["zab.zxid"][0].as_py() if len(table) else 0
     return [as_fragment(trace, *((0, 2**63) if path.is_dir() else (first, first)))]
 
@@ -96,13 +100,14 @@ def _server(files: Sequence[Path]) -> str:
 
 
 def _transactions(path: Path, rejects: Rejects) -> pa.Table:
-    contents, rejects.source = read_binary(path), str(path)
+    contents = read_binary(path)
     if not MAGIC.startswith(contents[: len(MAGIC)]):  # a crash may leave a new file empty
         raise wrong_format(path, NAME, first_line(contents), "a file that begins with ZKLG")
     data = np.frombuffer(contents.rstrip(b"\0"), np.uint8)
     offsets, digests = np.empty((2, len(data) // (FRAME + HEADER) + 1), np.int64)
     offsets[0] = FILE_HEADER
     count = kernels("zookeeper", work=len(data)).records(data, offsets, digests)
+    rejects.total = count + bool(offsets[count] < len(data))
     good, bad = np.flatnonzero(digests[:count] >= 0), np.flatnonzero(digests[:count] < 0)
     rejects.add_many((bad + 1).tolist(), "the record's checksum is wrong", lambda k: f"at byte {offsets[bad[k]]}")
     if rest := data[offsets[count] :].tobytes():
