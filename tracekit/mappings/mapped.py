@@ -41,7 +41,7 @@ from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapp
 from tracekit.mappings.rows import Table, read_table
 from tracekit.mappings.templates import UNFITTED
 from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
-from tracekit.mappings.unmapped import clues_of, keep_understood, only_calls
+from tracekit.mappings.unmapped import close_account, keep_understood, only_calls
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
 from tracekit.trace.join import index_from_line_order
@@ -85,7 +85,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         guesses = Guesses(mapping, partial(read_with, path, data=data))
-        return rejects.close(_apply(path, guesses, table, rejects), clues_of(mapping), rows=())
+        return close_account(_apply(path, guesses, table, rejects), table, mapping, rejects)
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
@@ -257,6 +257,7 @@ class _Reader:
         if source.absent is not None:
             values = values.or_else(Values.constant(source.absent, len(values)))
         for name, wanted in source.when.items():
+            self.table.comparisons.add(f"when.{name}", wanted, self.table.column(name))
             applies &= self.table.column(name).matching(wanted)
         for name, unwanted in source.unless.items():
             applies &= ~self.table.column(name).matching(unwanted)
@@ -301,6 +302,7 @@ class _Reader:
 
     def translate(self, source: Source, values: Values) -> Values:
         assert source.values is not None, "asked for only then"
+        self.table.comparisons.add(f"{source.target}.values", source.values, values)
         # a row of unknown kind is skipped later, as a whole
         kept = source.keep or (source.target == "kind" and source.default is None)
         items = [

@@ -26,6 +26,7 @@ from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.json_documents import split_documents
 from tracekit.mappings.mapping import Layout
 from tracekit.mappings.templates import UNFITTED, Template, apply_templates
+from tracekit.mappings.unmatched import Comparisons
 from tracekit.trace.assemble import other_header, repeated_column
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import IGNORED
@@ -55,6 +56,7 @@ class Table:
     lines: int64, shape (n,): the line on which each row starts.
     texts: the source text of each row.
     columns: the columns loaded so far, by path.
+    comparisons: the values that the mapping has looked for in them.
     """
 
     typed = False
@@ -63,6 +65,7 @@ class Table:
     def __init__(self, lines: Int64, texts: pa.Array, columns: dict[str, Values]) -> None:
         self.lines, self.texts, self.columns = lines, texts, columns
         self._names = sorted(columns)
+        self.comparisons = Comparisons()
 
     def __len__(self) -> int:
         return len(self.lines)
@@ -104,7 +107,7 @@ class Table:
         """Returns a table of the given rows."""
         table = type(self)(self.lines[rows], self.texts.take(pa.array(rows)), {})
         table.columns = {path: values.take(rows) for path, values in self.columns.items()}
-        table._names = self._names
+        table._names, table.comparisons = self._names, self.comparisons
         return table
 
 
@@ -268,6 +271,9 @@ def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> T
         table.add_templates(column, templates)
     if layout.absent:
         table.columns = {path: values.only(~values.among(layout.absent)) for path, values in table.columns.items()}
+    for kept in layout.filters:
+        if kept.column and kept.keep:
+            table.comparisons.add(f"only.{kept.column}", kept.wanted, table.column(kept.column))
     for kept in layout.filters:
         if kept.column:
             values = table.column(kept.column)

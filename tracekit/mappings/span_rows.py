@@ -19,7 +19,7 @@ from tracekit.formats.tracing.span_table import FIELDS, SpanTable
 from tracekit.formats.values import Values
 from tracekit.mappings.mapping import MappingFile
 from tracekit.mappings.rows import Table, select_rows
-from tracekit.mappings.unmapped import clues_of
+from tracekit.mappings.unmapped import close_account
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.join import join
 from tracekit.trace.parquet import MAGIC, read_parquet
@@ -54,7 +54,7 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
             "TK204", "the mapping selects none of the spans", at=str(mapping.path),
             found=f"the spans have {', '.join(table.names())}"[:400], help="check `only` and `ignore`",
         )  # fmt: skip
-    trace = ledger.close(apply(table, ledger), clues_of(mapping), rows=())
+    trace = close_account(apply(table, ledger), table, mapping, ledger)
     return replace(
         trace, accounts=(*spans.trace.accounts, *trace.accounts), set_aside=spans.trace.set_aside + trace.set_aside
     )

@@ -14,13 +14,13 @@ from tracekit.formats.accounting import Ledger, Messages, sample
 from tracekit.formats.text import BROKEN_JSON, Clues
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
-from tracekit.mappings.mapping import MappingFile, Source
+from tracekit.mappings.mapping import LIBRARY, MappingFile, Source
 from tracekit.mappings.rows import Table
 from tracekit.mappings.templates import MEANING, UNFITTED
 from tracekit.trace.assemble import NO_PROCESS, UNKNOWN_KIND
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
-from tracekit.trace.trace import IGNORED
+from tracekit.trace.trace import IGNORED, Trace
 
 ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
 
@@ -29,10 +29,12 @@ CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "la
 NO_CALL = "the row names no operation (f)"
 
 
-def clues_of(mapping: MappingFile) -> Clues:
-    """Returns how to judge the lines that a mapping does not understand."""
+def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledger) -> Trace:
+    """Adds the account of a mapped log to its trace. Unmatched values are noted if the user wrote the mapping."""
     suspect = BROKEN_JSON if mapping.layout.kind == "jsonl" else ""
-    return Clues(suspect=suspect, by_words=True, dismissed=mapping.harmless)
+    trace = ledger.close(trace, Clues(suspect=suspect, by_words=True, dismissed=mapping.harmless), rows=())
+    is_users = not mapping.drafted and mapping.path.parent != LIBRARY
+    return table.comparisons.add_notes(trace, ledger.reader) if is_users else trace
 
 
 def only_calls(

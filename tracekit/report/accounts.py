@@ -2,34 +2,71 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
-from tracekit.base.words import clean, count
-from tracekit.trace.accounts import Account
+from tracekit.base.statements import facts_of
+from tracekit.base.words import clean, count, listed
+from tracekit.trace.accounts import UNMATCHED, Account
 
-SHOWN_SHAPES = 3
+SHOWN_SHAPES, SHOWN_INPUTS = 3, 3
 
 
 def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> list[str]:
     """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed."""
     lines = []
-    for account in accounts:
-        lines += [_totals(account), *account.notes]
+    for account in accounts if verbose else _summarize(accounts):
+        lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if verbose or shape.fields]
-        for shape in shapes[: None if verbose else SHOWN_SHAPES]:
-            lines.append(f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {clean(shape.example)}")
-            if shape.fields and shape.dismiss:
-                lines.append(f"  if it does not, add to the mapping: {shape.dismiss}")
-    return lines
+        shown = shapes[: None if verbose else SHOWN_SHAPES]
+        for shape in shown:
+            others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
+            lines.append(
+                f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {clean(shape.example)}{others}"
+            )
+        if len(shapes) > len(shown):
+            lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
+        if dismissals := [shape.dismiss for shape in shown if shape.fields and shape.dismiss]:
+            lines += ["if such lines do not matter, add to the mapping:", *dismissals]
+    return [*lines, *_notes(accounts)]
+
+
+def _summarize(accounts: Sequence[Account]) -> list[Account]:
+    """Adds up many inputs that were read in the same way, unless they have lines that may matter."""
+    groups: dict[object, list[Account]] = {}
+    for number, account in enumerate(accounts):
+        harmless = not any(shape.fields for shape in account.shapes)
+        groups.setdefault((account.reader, account.unit) if harmless else number, []).append(account)
+    return [one for group in groups.values() for one in (group if len(group) <= SHOWN_INPUTS else [_sum(group)])]
+
+
+def _sum(accounts: Sequence[Account]) -> Account:
+    total, used, ignored = (
+        sum(getattr(account, name) for account in accounts) for name in ("total", "used", "ignored")
+    )
+    return replace(accounts[0], source=count(len(accounts), "file"), total=total, used=used, ignored=ignored, shapes=())
 
 
 def _totals(account: Account) -> str:
-    head = f"{account.source} as {account.reader}"
+    head, total = f"{account.source} as {account.reader}", count(account.total, account.unit)
     if account.used == account.total:
-        return f"{head}: all {count(account.total, account.unit)}"
+        return f"{head}: {'all ' if account.total > 1 else ''}{total}"
     parts = [f"{account.used:,} used"]
     if account.ignored:
         parts.append(f"{account.ignored:,} ignored")
     if account.not_understood:
-        parts.append(f"{account.not_understood:,} not understood ({count(len(account.shapes), 'shape')})")
-    return f"{head}: {count(account.total, account.unit)} = {', '.join(parts)}"
+        shapes = f" ({count(len(account.shapes), 'shape')})" if account.shapes else ""
+        parts.append(f"{account.not_understood:,} not understood{shapes}")
+    return f"{head}: {total} = {', '.join(parts)}"
+
+
+def _notes(accounts: Sequence[Account]) -> Iterator[str]:
+    """Yields each note once. The values of one option that match no line share a sentence."""
+    unmatched: dict[str, list[str]] = {}
+    for note in dict.fromkeys(note for account in accounts for note in account.notes):
+        if subject := facts_of(note).get(UNMATCHED):
+            unmatched.setdefault(subject[1], []).append(f'"{subject[2]}"')
+        else:
+            yield note
+    if unmatched:
+        yield "no line has " + "; ".join(f"{listed(values, 'or')} (`{where}`)" for where, values in unmatched.items())

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
 from tracekit.base.words import clean, count, singular, wrapped
@@ -119,8 +119,8 @@ def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) 
     return "\n\n".join(block for block in blocks if block)
 
 
-def _labelled_block(label: str, texts: Iterable[str], width: int) -> str:
-    lines = [line for text in texts for line in wrapped(clean(text), width - LABEL)]
+def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()) -> str:
+    lines = [line for text in texts for line in ([text] if text in to_paste else wrapped(clean(text), width - LABEL))]
     return "\n".join(f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines))
 
 
@@ -233,7 +233,8 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
     blocks = []
     if result.trace.accounts:
-        blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width))
+        dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
+        blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width, dismissals))
     if result.broken_assumptions:
         blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
     blocks.append(

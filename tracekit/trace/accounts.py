@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import facts_of
+
+UNMATCHED = "unmatched"
+"""The fact of a note or guess about a value in a mapping that matches no line: the mapping, the option, the value."""
 
 
 @immutable_value
@@ -67,6 +73,22 @@ class Account:
             "ignored": self.ignored, "not_understood": self.not_understood,
             "shapes": [shape.to_json() for shape in self.shapes], "notes": list(self.notes),
         }  # fmt: skip
+
+
+def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> tuple[str, ...]:
+    """Drops the statements that a value matches no line, if it matches one in another log of the run."""
+
+    def stands(statement: str) -> bool:
+        subject = facts_of(statement).get(UNMATCHED)
+        logs = [account for account in accounts if subject and account.reader == subject[0]]
+        return all(any(facts_of(note).get(UNMATCHED) == subject for note in log.notes) for log in logs)
+
+    return tuple(filter(stands, statements))
+
+
+def joint_accounts(accounts: Sequence[Account]) -> tuple[Account, ...]:
+    """Returns the accounts of a run's logs, with the notes that are true of the whole run."""
+    return tuple(replace(account, notes=about_whole_run(account.notes, accounts)) for account in accounts)
 
 
 def accounts_from_json(entries: Any) -> tuple[Account, ...]:

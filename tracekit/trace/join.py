@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
+from tracekit.trace.accounts import about_whole_run, joint_accounts
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.guesses import joint_guesses
 from tracekit.trace.run import Run
@@ -85,6 +86,7 @@ def join(traces: Sequence[Trace]) -> Trace:
     codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
     names = dict.fromkeys(name for trace in traces for name in trace.columns)
     inferred = dict.fromkeys(p for trace in traces for p in trace.inferred if not _is_about(p, "coverage"))
+    accounts = [account for trace in traces for account in trace.accounts]
     return as_log(
         Trace(
             processes=processes,
@@ -97,8 +99,8 @@ def join(traces: Sequence[Trace]) -> Trace:
             set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
             complete=all(trace.complete for trace in traces),
             path=", ".join(Path(trace.path or "a trace").name for trace in traces),
-            inferred=tuple(guesses.get(phrase, phrase) for phrase in inferred),
-            accounts=tuple(account for trace in traces for account in trace.accounts),
+            inferred=about_whole_run((guesses.get(phrase, phrase) for phrase in inferred), accounts),
+            accounts=joint_accounts(accounts),
         )
     )
 
