@@ -105,10 +105,12 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
 def _answered(results: Sequence[CheckResult]) -> set[str]:
     """The checks that examined or measured something, and the other rules of their protocols.
 
-    A rule may find no case of its own, such as a change of members, in a run whose protocol was examined.
+    A rule may find no case of its own, such as a change of members, in a run whose protocol was examined. If no
+    required check holds, there is no pass to withhold, and every check that ran keeps its own result.
     """
     examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or r.remark}
-    protocols = {_family(name) for name in examined}.difference(ladder.FAMILIES)
+    passing = any(result.required and result.verdict is Verdict.HOLDS for result in results)
+    protocols = {_family(r.check) for r in results if r.check in examined or not passing}.difference(ladder.FAMILIES)
     return examined | {result.check for result in results if _family(result.check) in protocols}
 
 

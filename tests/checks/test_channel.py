@@ -52,7 +52,9 @@ def oracle(rows: list[Row], whole: bool) -> Verdict:
         senders = {s["process"] for s in named if s["kind"] == "send" and s["message"] == receive["message"]}
         if len(senders) != 1:
             return Verdict.UNKNOWN
-    return Verdict.HOLDS if named and all(r["kind"] == "send" for r in nameless) else Verdict.UNKNOWN
+    if not named or any(r["kind"] == "receive" for r in nameless):
+        return Verdict.UNKNOWN
+    return Verdict.HOLDS if any(r["kind"] == "receive" for r in named) else Verdict.NOT_APPLICABLE
 
 
 def wrong(rows: list[Row], whole: bool) -> bool:
@@ -93,8 +95,8 @@ def test_loss_duplication_multicast_and_reordering_are_facts(rows: list[Row]) ->
     trace = trace_of(rows)
     if rows and any(row["kind"] in ("send", "receive") for row in rows):
         found = run(trace)
-        assert found.verdict is Verdict.HOLDS
         received = {row["message"] for row in rows if row["kind"] == "receive"}
+        assert found.verdict is (Verdict.HOLDS if received else Verdict.NOT_APPLICABLE)
         assert found.facts["undelivered"] == sum(r["kind"] == "send" and r["message"] not in received for r in rows)
 
 

@@ -79,8 +79,9 @@ def decisions(rounds: int, nodes: int = 3, network: str = "async", **settings: s
     """What theory.flp measures in a run that is as safe as any."""
     simulation = Simulation(nodes, 1, network, faults=(), operations=rounds, settings=settings)
     result = analyze(protocols()["ben-or"].simulate(simulation, None), check=("consensus.*", "theory.flp"))
-    assert result.exit_code == 0
-    return dict(next(c.facts for c in result.checks if c.check == "theory.flp"))
+    facts = dict(result["theory.flp"].facts)
+    assert result.exit_code == (0 if facts["decided"] else 3), "without a decision, no rule of consensus was tested"
+    return facts
 
 
 @pytest.mark.parametrize("nodes", [3, 5, 7])

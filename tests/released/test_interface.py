@@ -101,7 +101,9 @@ def test_the_old_order_of_fields_is_refused(call):
 
 @pytest.mark.parametrize("value", [Run(byzantine=("n1",), claims=("raft.*",), model="kv"), CheckResult({"votes": 1})])
 def test_todays_order_of_fields_works(value):
-    assert type(value)(*(getattr(value, field.name) for field in dataclasses.fields(value))) == value
+    assert (
+        type(value)(*(getattr(value, field.name) for field in dataclasses.fields(value) if not field.kw_only)) == value
+    )
     assert pickle.loads(pickle.dumps(value)) == value
 
 

@@ -15,7 +15,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Statement, Why, code_of
 from tracekit.base.words import count, plural
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -261,7 +261,9 @@ def _allow_for_gaps(
 def _result(
     view: View, finding: Finding, explained: Finding, unit: str, needs: Sequence[str], method: str
 ) -> CheckResult:
-    reasons = (*explained.reasons, *view.unreadable(*needs))
+    unreadable = view.unreadable(*needs)
+    # Values that cannot be read are the true reason why nothing was examined.
+    reasons = (*(r for r in explained.reasons if not (unreadable and code_of(r) is Why.NOTHING_EXAMINED)), *unreadable)
     decided = (finding.examined or len(finding.broken)) and not len(finding.undecided)
     if not decided and not reasons:
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)

@@ -284,10 +284,11 @@ class Timeline:
         if commands is None or indices is None or indices.texts is not None:
             return ()
         rows = np.flatnonzero(commands.present & indices.present)
-        for some in (rows[:8], rows):  # Real commands show at once.
-            spelled = (column.take(some).to_arrow().cast("string") for column in (commands, indices))
-            if len(rows) < 2 or not next(spelled).equals(next(spelled)):
-                return ()
+        if len(rows) < 2 or str(commands.at(rows[0])) != str(indices.at(rows[0])):
+            return ()
+        command_texts, index_texts = (column.take(rows).to_arrow().cast("string") for column in (commands, indices))
+        if not command_texts.equals(index_texts):
+            return ()
         return (Statement(Why.NOTHING_EXAMINED, f"{command} always equals {index}, so no two commands can differ"),)
 
     def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:

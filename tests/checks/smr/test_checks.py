@@ -41,7 +41,7 @@ def test_two_commands_at_one_index() -> None:
     (again,) = check(trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]),
                      "slot-agreement").violations  # fmt: skip
     assert "at two times" in again.summary
-    liar = trace_of([apply("a", 1, "x"), apply("b", 1, "y")], byzantine=("b",))
+    liar = trace_of([apply("a", 1, "x"), apply("b", 1, "y"), apply("c", 1, "x")], byzantine=("b",))
     assert check(liar, "slot-agreement").verdict is Verdict.HOLDS
 
 
@@ -103,7 +103,7 @@ def test_a_request_that_is_replayed_onto_a_state_that_contains_it() -> None:
 
 
 def test_nothing_is_judged_without_its_field() -> None:
-    found = results(trace_of([apply("a", 1), apply("a", 2)]))
+    found = results(trace_of([apply("a", 1), apply("a", 2), apply("b", 1)]))
     assert found["smr.exactly-once"].reasons == ("smr.request is not recorded",)
     assert found["smr.slot-agreement"].verdict is Verdict.HOLDS
     lost = results(trace_of([row("a", "raft.apply", command="x"), apply("a", 2, request="r", state="s")]))

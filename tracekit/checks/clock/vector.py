@@ -154,27 +154,28 @@ class VectorClocks(CountingClocks):
         """Which errors unrecorded events of their process could explain.
 
         Each event that ticks counts in its process's own component and may have brought news. A receive that does not
-        tick leaves no trace. A Lamport clock may show that there was no room for that many events.
+        tick leaves no trace. A Lamport clock may show that there was no room for that many events. If receives are
+        recorded and no event keeps the clock, nothing points to events that do not tick.
         """
         rows, kind, before = errors.at, self.trace.kind[errors.at], self.timed.before[errors.at]
         own, high = self.trace.process[rows] == errors.component, isin(errors.code, (FROM_THE_FUTURE, OWN_JUMPED))
+        ticks = self.convention.must | (len(rows) > 0 and self.convention.textbook and self._receives_tick)
         grown = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
-        counted = grown - self.convention.must[kind] > self.timed.missed[rows]
-        counted &= grown - self.convention.must[kind] <= self.missing_between(before, rows)
+        counted = grown - ticks[kind] > self.timed.missed[rows]
+        counted &= grown - ticks[kind] <= self.missing_between(before, rows)
         # A message cannot know of its own receipt, or of anything after it.
         brought = self.entries(self.sends(rows), errors.component)
         yet_to_come = own & (brought > self.clock[rows] - self.convention.must[kind])
-        unseen = ~own & self._receives_may_leave_no_trace & ~self.declared_whole(rows)
+        unseen = ~own & (not ticks[Kind.RECEIVE]) & ~self.declared_whole(rows)
         doubtful: Bool = high & ((counted & ~yet_to_come) | unseen)
         return doubtful
 
     @property
-    def _receives_may_leave_no_trace(self) -> bool:
-        """Whether receives may not tick. If some are recorded and all of them tick, nothing points to that."""
+    def _receives_tick(self) -> bool:
+        """Whether receives are recorded, and each advances its process's own component by one."""
         rows = np.flatnonzero((self.trace.kind == Kind.RECEIVE) & self.timed.present)
         before = self.timed.before[rows]
-        all_tick = len(rows) > 0 and bool((self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all())
-        return not (self.convention.must[Kind.RECEIVE] or all_tick)
+        return len(rows) > 0 and bool((self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all())
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Separates real errors from those that only look wrong next to them.
