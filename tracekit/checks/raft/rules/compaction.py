@@ -1,0 +1,90 @@
+"""Section 7: log compaction."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import isin
+from tracekit.base.statements import Statement, Why
+from tracekit.checks.raft.rules.common import (
+    COMMIT,
+    raft_rule,
+)
+from tracekit.checks.raft.snapshots import committed_before, last_entries, progress_beyond
+from tracekit.checks.raft.state import occurs
+from tracekit.checks.raft.view import Raft
+from tracekit.results import Violation
+from tracekit.rules.answers import NO
+from tracekit.rules.rule import Finding, every
+
+
+@raft_rule(
+    "raft.snapshot-safety", "snapshot", "raft.snapshot_index", COMMIT,
+    applies=occurs(("raft.snapshot_index",), "raft.take_snapshot"),
+    method="each snapshot against the commit indexes before it, committed entries and other snapshots",
+)  # fmt: skip
+def snapshot_safety(raft: Raft) -> Finding:
+    """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""
+    snapshots = raft.snapshots
+    claims, covered, progress = (
+        last_entries(raft.logs, snapshots),
+        committed_before(raft.logs, snapshots),
+        progress_beyond(raft, snapshots),
+    )
+
+    def disputed(facts: Any, column: str) -> Any:
+        """Which snapshots disagree in this column with another fact about the same index."""
+        groups = facts.per("index")
+        return isin(snapshots.index, groups.where(groups.differ(column)).facts.index) & (snapshots.columns[column] >= 0)
+
+    kinds = {
+        "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(snapshots.at),
+        "snapshot-of-uncommitted": covered == NO,
+        "snapshot-contradicts-log": disputed(claims, "term"),
+        "snapshots-differ": disputed(snapshots, "state"),
+    }
+
+    def describe(case: int) -> Violation:
+        anomaly = next(name for name, which in kinds.items() if which[case])
+        position, index, term, taken = (
+            int(snapshots.at[case]),
+            snapshots.index[case],
+            snapshots.term[case],
+            snapshots.taken[case],
+        )
+        name, what = raft.name(position), f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
+        at, shows, why = -1, "", f"but no process that it had heard of knew entry {index} to be committed"
+        if anomaly == "snapshot-goes-back":
+            at, reached = int(progress.at[case]), progress.reached[case]
+            shows = f"applies entry {reached}" if progress.applied[case] else f"commits up to {raft.commit[at]}"
+            why = f"although it had already {'applied' if progress.applied[case] else 'committed'} entry {reached}"
+        elif anomaly == "snapshot-of-uncommitted" and taken:
+            why = f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be committed"
+        elif anomaly == "snapshot-contradicts-log":
+            other = np.flatnonzero((claims.index == index) & (claims.term >= 0) & (claims.term != term))[0]
+            at, shows = int(claims.at[other]), f"has entry {index} of term {claims.term[other]}"
+            why = f"but {raft.name(at)} {shows}"
+        elif anomaly == "snapshots-differ":
+            other = np.flatnonzero(
+                (snapshots.index == index) & (snapshots.state >= 0) & (snapshots.state != snapshots.state[case])
+            )[0]
+            at, shows = int(snapshots.at[other]), f"has another state after entry {index}"
+            why = f"but {raft.name(at)} {shows}"
+        return raft.violation(
+            anomaly, f"{name} {'took' if taken else 'installed'} {what}, {why}.",
+            [*[(at, shows)] * (at >= 0), (position, f"{'takes' if taken else 'installs'} {what}")],
+            facts={"process": name, "index": index, "term": term},
+            rivals=[at] if anomaly in ("snapshots-differ", "snapshot-contradicts-log") else (),
+        )  # fmt: skip
+
+    answers = np.where(np.logical_or.reduce(list(kinds.values())), NO, covered)
+    return every(
+        snapshots,
+        answers,
+        describe,
+        Statement(Why.EVENTS_MISSING, "whether its entries were committed before is not recorded"),
+        certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
+        rests_on=() if snapshots.taken.all() else raft.logs.past.rests_on,
+    )

@@ -1,0 +1,140 @@
+"""Sections 5.1 and 5.2: terms and leader election."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import isin, order_by, unique
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import count, listed
+from tracekit.checks.raft.rules.common import (
+    ROLE,
+    TERM,
+    VOTE,
+    raft_rule,
+)
+from tracekit.checks.raft.state import LEADER, Leaders
+from tracekit.checks.raft.view import Raft
+from tracekit.checks.raft.votes import Votes, may_have_voted, unrecorded_own_votes, votes_in_responses
+from tracekit.results import Violation
+from tracekit.rules.answers import YES, unless
+from tracekit.rules.rule import Finding, one
+from tracekit.trace.schema import Kind
+
+
+@raft_rule("raft.term-monotonic", "term", TERM, method="recorded terms in program order")
+def term_monotonic(raft: Raft) -> Finding:
+    """Figure 2: currentTerm increases monotonically."""
+    term = raft.numbers(TERM)
+    old = raft.before(raft.carry_forward(term, term >= 0))
+    fell = np.flatnonzero((term >= 0) & (term < old)).tolist()
+
+    def describe(at: int) -> Violation:
+        name, again = raft.name(at), bool(raft.restart[at])
+        return raft.violation(
+            "term-decreased",
+            f"{name} went back from term {old[at]} to term {term[at]}{' at its restart' if again else ''}. "
+            "A term only grows, and survives a restart.",
+            [(at - 1, f"in term {old[at]}"), (at, f"{'restarts ' if again else ''}in term {term[at]}")],
+            facts={"process": name, "from": old[at], "to": term[at], "restart": again},
+        )
+
+    compared = bool(((term >= 0) & (old >= 0)).any())
+    return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell)
+
+
+@raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term")
+def election_safety(raft: Raft) -> Finding:
+    """5.2: at most one leader can be elected in a given term."""
+
+    def describe(leaders: Leaders) -> Violation:
+        names, term = [raft.name(at) for at in leaders.at], leaders.term[0]
+        if len(raft.time_rank):  # The last one to be elected broke the rule.
+            leaders = leaders[order_by(raft.time_rank[leaders.at])]
+        return raft.violation(
+            "two-leaders-in-term",
+            f"{listed(names)} {'both' if len(names) == 2 else 'all'} led term {term}. A term has at most one leader.",
+            [(at, f"leads term {term}") for at in leaders.at],
+            facts={"term": term, "leaders": names},
+            rivals=leaders.at,
+        )
+
+    unstated = np.flatnonzero((raft.role == LEADER) & (raft.before(raft.role) != LEADER) & (raft.term < 0))
+    return one(
+        "process",
+        per=["term"],
+        of=raft.leaders,
+        describe=describe,
+        examined=len(raft.leaders),
+        certain=raft.leaders.stated,
+        undecided=unstated,
+        why=Statement(Why.FIELD_MISSING, "in which term it leads is not recorded (raft.term)"),
+    )
+
+
+@raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
+def one_vote_per_term(raft: Raft) -> Finding:
+    """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
+    own, unclear = unrecorded_own_votes(raft, raft.votes)
+    votes = raft.votes + own
+
+    def describe(votes: Votes) -> Violation:
+        votes = votes.by("at")
+        first, second = votes.at[:2]
+        term, name, candidates = votes.term[0], raft.name(first), [raft.names[c] for c in votes.candidate]
+        restarts = first + 1 + np.flatnonzero(raft.restart[first + 1 : second + 1])
+        forgot = f" It restarted in between ({raft.event(restarts[0])}) and forgot its vote." if len(restarts) else ""
+        events = [
+            (
+                at,
+                f"campaigns in term {term}, and so votes for itself"
+                if at in own.at
+                else f"votes for {c} in term {term}",
+            )
+            for at, c in zip(votes.at, candidates, strict=True)
+        ]
+        events[1:1] = [(at, raft.text(at)) for at in restarts[:1] if at != second]
+        return raft.violation(
+            "two-votes-in-term",
+            f"{name} voted for {listed(candidates)} in term {term}. A process has one vote in a term.{forgot}",
+            events,
+            facts={"process": name, "term": term, "candidates": candidates, "restarted": len(restarts) > 0},
+        )
+
+    why = "it is a candidate in a term in which it votes for another server, but it may only be asking for pre-votes"
+    return one(
+        "candidate", per=["term", "voter"], of=votes, describe=describe, certain=votes.stated, undecided=unclear,
+        why=Statement(Why.AMBIGUOUS, f"{why}, or be about to enter the next term (raft.role, raft.term)"),
+    )  # fmt: skip
+
+
+@raft_rule("raft.leader-quorum", "election", ROLE, VOTE)
+def leader_quorum(raft: Raft) -> Finding:
+    """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
+    won = raft.leaders[raft.leaders.won].by("term")
+    if len(raft.leaders) and not len(won):
+        return Finding(0, reasons=(Statement(Why.EVENTS_MISSING, "every leader already led when its recording began"),))
+    votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
+    voted = raft.past_votes.who_did(won, votes, "voter", "term", process="candidate")
+    voted = unless(may_have_voted(raft, won), voted)
+    alone = ~won.among(raft.votes, "term", process="voter")  # A candidate votes for itself.
+    voted[np.flatnonzero(alone), won.process[alone]] = YES
+
+    def describe(case: int) -> Violation:
+        at, term, group = won.at[case], won.term[case], raft.voters.at(won.at[case])
+        voters = [v for v in group.members if voted[case, v] == YES]
+        name, names = raft.name(at), [raft.names[v] for v in voters]
+        elected = f"with the votes of {listed(names)} only" if names else "without any vote"
+        given = (raft.votes.term == term) & (raft.votes.candidate == won.process[case])
+        given &= isin(raft.votes.voter, voters) & (raft.votes.at != at)
+        return raft.violation(
+            "leader-without-quorum",
+            f"{name} became leader of term {term} {elected}; it needs {group.needs(raft.names)}.",
+            [*((vote, f"votes for {name} in term {term}") for vote in raft.votes.at[given]),
+             (at, f"leads term {term} with {count(len(names), 'vote')} of {len(group.members)}")],
+            facts={"term": term, "leader": name, "votes": names, "needed": group.needed},
+            missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
+        )  # fmt: skip
+
+    why = Statement(Why.EVENTS_MISSING, "who voted is not recorded")
+    return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")

@@ -1,0 +1,226 @@
+"""Section 5.3: log replication."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import unique
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import both, count, listed
+from tracekit.checks.raft.logs import SHORT, Entries
+from tracekit.checks.raft.rules.common import (
+    COMMIT,
+    LOG,
+    OTHER_CHANGES,
+    ROLE,
+    TERM,
+    raft_rule,
+    without_commands,
+)
+from tracekit.checks.raft.view import Raft
+from tracekit.results import Violation
+from tracekit.rules.answers import YES, answer
+from tracekit.rules.facts import Facts, first_difference
+from tracekit.rules.rule import Finding, every, one
+
+
+@raft_rule("raft.leader-append-only", "log entry", ROLE, LOG, method="log changes while leading")
+def leader_append_only(raft: Raft) -> Finding:
+    """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
+    logs, changes = raft.logs, raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
+    rewrites = changes[changes.replaced > 0]
+    # Only the leader itself can have written, and removed, entries of its own term.
+    own = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced)) == raft.term[rewrites.at]
+
+    def describe(case: int) -> Violation:
+        at, index = int(rewrites.at[case]), int(rewrites.replaced[case])
+        name, term, (old, what, new) = raft.name(at), raft.term[at], logs.rewritten(at, index)
+        return raft.violation(
+            "leader-rewrote-log",
+            f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while it led term {term}. "
+            "A leader only appends.",
+            [*((p, f"leads term {term}") for p in raft.took_lead(at)),
+             *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
+             (at, f"replaces it by {new}" if new else "removes it")],
+            facts={"leader": name, "term": term, "index": index},
+        )  # fmt: skip
+
+    unstated = len(changes) > 0 and not changes.listed.any()
+    return every(
+        rewrites,
+        answer(False, own | logs.kept(rewrites.at)),
+        describe,
+        OTHER_CHANGES,
+        certain=own & raft.present(TERM)[rewrites.at],
+        examined=int(changes.listed.sum()),
+        reasons=(
+            Statement(
+                Why.FIELD_MISSING, "leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)"
+            ),
+        )
+        if unstated
+        else (),
+    )
+
+
+@raft_rule("raft.truncate-on-conflict", "log change", LOG, method="entries removed, against those stored instead")
+def truncate_on_conflict(raft: Raft) -> Finding:
+    """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
+    terms), delete the existing entry and all that follow it."""
+    logs, at = raft.logs, raft.logs.changes.at
+    by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
+    changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]]
+    removals = changes[changes.replaced > 0]
+    conflict = logs.entries(removals.at, removals.replaced) != SHORT
+    # If the entries before the first removed one are not recorded, the conflict may be among them.
+    before = [logs.entries(at, removals.replaced - 1) for at in (removals.at - 1, removals.at)]
+    same = (removals.replaced == 1) | ((before[0] == before[1]) & (before[0] >= 0))
+
+    def describe(case: int) -> Violation:
+        at, index = int(removals.at[case]), int(removals.replaced[case])
+        name, (old, what, _) = raft.name(at), logs.rewritten(at, index)
+        others = int(logs.last_index[at - 1]) - index
+        removed = f"{what} and {count(others, 'more entry')}" if others > 0 else what
+        return raft.violation(
+            "removed-without-conflict",
+            f"{name} removed {removed}, although it was sent no entry that conflicts. "
+            "Only a conflict lets a process remove entries.",
+            [*((p, f"stores {what}") for p in logs.stored(old, raft.process[at])), (at, raft.text(at))],
+            facts={"process": name, "index": index, "removed": others + 1, "term": raft.term[at]},
+        )
+
+    answers = answer(conflict, conflict | (same & logs.kept(removals.at)))
+    return every(removals, answers, describe, OTHER_CHANGES, examined=len(changes))
+
+
+@raft_rule(
+    "raft.log-matching", "log entry", LOG, "raft.entry_terms",
+    method="one command and one predecessor for each index and term, over all logs ever held",
+)  # fmt: skip
+def log_matching(raft: Raft) -> Finding:
+    """5.3: if two entries in different logs have the same index and term, then they store the same command, and the
+    logs are identical in all preceding entries."""
+    entries = raft.logs.all
+
+    def describe(alike: Entries) -> Violation:
+        which, pair = first_difference(alike, "command", "previous_term")
+        pair = raft.in_file_order(pair)
+        index, term, names = pair.index[0], pair.term[0], [raft.name(at) for at in pair.at]
+        how, words = "different commands in", [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
+        if which == "previous_term":
+            how = "different entries before"
+            words = [f"after an entry of term {term}" if term else "as the first" for term in pair.previous_term]
+        return raft.violation(
+            "same-entry-different-command" if which == "command" else "same-entry-different-prefix",
+            f"{both(names)} had {how} entry {index} of term {term}. "
+            "Entries with the same index and term must be the same, and so must all before them.",
+            [(at, f"stores entry {index} of term {term}, {text}") for at, text in zip(pair.at, words, strict=True)],
+            facts={"index": index, "term": term, "processes": names},
+            rivals=pair.at,
+        )
+
+    def proven() -> list[Entries]:
+        """Different commands are always certain; different predecessors only if the same events list them."""
+        inner = entries[entries.inner]
+        return [
+            *one("command", per=["index", "term"], of=entries, describe=describe).broken,
+            *one("previous_term", per=["index", "term"], of=inner, describe=describe).broken,
+        ]
+
+    reasons = without_commands(entries.command, "raft.entry_digests")
+    finding = one("command", "previous_term", per=["index", "term"], of=entries, describe=describe, reasons=reasons)
+    several_logs = len(unique(raft.process[raft.logs.changes.at])) > 1
+    return replace(finding, certain=proven, examined=finding.examined if several_logs or len(finding.broken) else 0)
+
+
+@raft_rule("raft.commit-index-monotonic", "commit", COMMIT, method="recorded commit indexes in program order")
+def commit_index_monotonic(raft: Raft) -> Finding:
+    """Figure 2: commitIndex increases monotonically; it is volatile."""
+    old, new = raft.before(raft.commit), raft.commit
+    judged = (old >= 0) & (new >= 0) & ~raft.restart
+    falls = Facts(np.flatnonzero(judged & (new < old)))
+
+    def describe(case: int) -> Violation:
+        at = falls.at[case]
+        name, what = raft.name(at), f"{raft.text(at)}: commit index {new[at]}"
+        return raft.violation(
+            "commit-index-decreased",
+            f"{name}'s commit index fell from {old[at]} to {new[at]}. "
+            "Committed entries stay committed, so it can only grow.",
+            [(raft.since(raft.commit, at - 1), f"commits up to {old[at]}"), (at, what)],
+            facts={"process": name, "from": old[at], "to": new[at], "term": raft.term[at]},
+        )
+
+    went_on = raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
+    return every(
+        falls,
+        answer(False, went_on | ~raft.may_have_restarted(falls.at)),
+        describe,
+        Statement(
+            Why.EVENTS_MISSING,
+            "the commit index fell, but the process may have restarted (raft.init or raft.restart whenever it starts)",
+        ),
+        certain=went_on,
+        examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()) if judged.any() else 0,
+    )
+
+
+@raft_rule("raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the commit index before")
+def commit_stability(raft: Raft) -> Finding:
+    """5.3: committed entries are durable."""
+    logs, changes = raft.logs, raft.logs.changes
+    known = raft.before(raft.running_max(raft.commit))[changes.at]
+    if logs.lag:  # Use what was known before the previous change.
+        process = raft.process[changes.at]
+        known = np.where(process == np.roll(process, 1), np.roll(known, 1), -1)
+        known[:1] = -1
+    broken = (changes.replaced > 0) & (changes.replaced <= known)
+    losses, committed = changes[broken], known[broken]
+
+    def describe(case: int) -> Violation:
+        at, index = int(losses.at[case]), int(losses.replaced[case])
+        name, begin, (_, what, new) = raft.name(at), raft.begin[at], logs.rewritten(at, index)
+        knew = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
+        return raft.violation(
+            "committed-entry-lost",
+            f"{name} {'replaced' if new else 'removed'} {what}, which it knew to be committed (commit index "
+            f"{committed[case]}). Committed entries never change.",
+            [(knew, f"commits up to {raft.commit[knew]}"), (at, f"{raft.text(at)}: entry {index} is lost")],
+            facts={"process": name, "index": index, "commit": committed[case], "term": raft.term[at]},
+        )
+
+    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)  # Wrong whatever the log held before.
+    return every(
+        losses, answer(False, shorter | logs.kept(losses.at)), describe, OTHER_CHANGES, certain=shorter,
+        examined=int(changes.listed[known >= 0].sum()), rests_on=logs.rests_on,
+    )  # fmt: skip
+
+
+@raft_rule("raft.commit-quorum", "commit", ROLE, COMMIT, LOG)
+def commit_quorum(raft: Raft) -> Finding:
+    """5.3: a log entry is committed once the leader that created it has replicated it on a majority of the servers."""
+    commits = raft.logs.commits
+    stored = raft.logs.stored_before(commits)
+    raft.logs.add_removed_entries(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
+    stored = raft.logs.add_acknowledgements(stored, commits, raft.voters.quorum(commits.at, stored) != YES)
+
+    def describe(case: int) -> Violation:
+        at, index, entry = int(commits.at[case]), commits.index[case], int(commits.entry[case])
+        group, what, name, term = raft.voters.at(at), raft.logs.text(entry), raft.name(at), raft.term[at]
+        names = [raft.names[v] for v in group.members if stored[case, v] == YES]
+        events = np.array(raft.logs.stored(entry))
+        return raft.violation(
+            "committed-without-quorum",
+            f"{name}, leader of term {term}, committed {what} when only {listed(names)} had stored it; "
+            f"it needs {group.needs(raft.names)}.",
+            [
+                *((p, f"stores {what}") for p in events[raft.logs.past.includes(events, at)]),
+                (at, f"commits up to {index}"),
+            ],
+            facts={"leader": name, "term": term, "index": index, "stored_on": names, "needed": group.needed},
+        )
+
+    why = Statement(Why.EVENTS_MISSING, "what too many voters had stored by then is not recorded")
+    return raft.by_quorum(commits, stored, raft.logs.past, describe, why, method="entries stored before each commit")
