@@ -43,7 +43,7 @@ def test_a_verdict_stands_only_if_the_other_reading_agrees(chosen, other, verdic
 
 def test_an_open_verdict_spells_out_both_options_and_keeps_the_suspect():
     check = tracekit.analyze(guessing(leaders(1, 1), otherwise(leaders(1, 2))), check=SAFETY)[SAFETY]
-    assert check.tried == ("if the guess is right: term = 'n'", "if it is the index: index = 'n'")
+    assert check.tried == ("if the guess is right: term = 'n'", "if not: index = 'n'")
     assert "it grows on every line" in check.reasons[0]
     assert [violation.anomaly for violation in check.suspected] == ["two-leaders-in-term"]
 

@@ -15,7 +15,7 @@ from tracekit.base.words import count, shorten
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.rules.gaps import Gaps
-from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -159,27 +159,41 @@ def _under(reading: Alternative, execution: Execution) -> Execution:
 def _reversals(
     chosen: Sequence[CheckResult], otherwise: Sequence[CheckResult], guess: Guess, other: Alternative
 ) -> Iterator[Doubt]:
-    """Compares the results under two readings. A check that has no result under one of them has no events there."""
-    firsts, seconds = ({result.check: result for result in results} for results in (chosen, otherwise))
-    for name in firsts | seconds:
-        first, second = (by_name.get(name, CheckResult(check=name, applicable=False)) for by_name in (firsts, seconds))
-        if first.verdict is Verdict.NOT_APPLICABLE and second.required:
-            first = replace(first, required=True)
-        at_stake = VIOLATION if first.verdict is Verdict.VIOLATED else PASS
-        if at_stake in other.reverses and _is_reversed(first, second):
-            outcome = {Verdict.HOLDS: "it holds", Verdict.VIOLATED: "it is violated"}.get(second.verdict, "it is open")
-            finding = f": {second.violations[0].summary}" if second.violations else "."
-            yield _ambiguity(first, guess, other, outcome + finding)
+    """Compares the results under two readings."""
+    seconds = {result.check: result for result in otherwise}
+    examined = [result for result in chosen if result.verdict is not Verdict.NOT_APPLICABLE]
+    for first in examined:
+        second = seconds.pop(first.check, CheckResult(applicable=False))
+        if first.verdict in other.reverses and _is_reversed(first, second):
+            yield _ambiguity(first, guess, other, _outcome(second))
+    if PASS not in other.reverses:
+        return
+    # The remaining checks have events only under the other reading. The worst of them speaks for all.
+    at_stake = [Verdict.VIOLATED, Verdict.UNKNOWN]
+    if not any(result.required for result in examined):
+        at_stake.append(Verdict.HOLDS)  # There is no pass to lose, but the user learns what would give one.
+    news = [second for second in seconds.values() if second.required and not _examined_nothing(second)]
+    for verdict in at_stake:
+        if (worst := next((second for second in news if second.verdict is verdict), None)) is not None:
+            yield _ambiguity(CheckResult(check=worst.check, required=True), guess, other, _outcome(worst))
+            return
 
 
 def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
     """Whether the second result takes away the first one's verdict. A reading without events takes away no pass."""
-    if first.verdict is Verdict.VIOLATED:
-        return second.verdict is not Verdict.VIOLATED
-    if second.verdict is Verdict.VIOLATED:
-        return first.verdict is not Verdict.UNKNOWN
-    examined_nothing = not second.reasons or has_code(second.reasons, Why.NOTHING_EXAMINED)
-    return first.verdict is not Verdict.UNKNOWN and not examined_nothing
+    if second.verdict is first.verdict:
+        return False
+    return first.verdict is Verdict.VIOLATED or not _examined_nothing(second)
+
+
+def _examined_nothing(result: CheckResult) -> bool:
+    return result.verdict not in DECIDED and (not result.reasons or has_code(result.reasons, Why.NOTHING_EXAMINED))
+
+
+def _outcome(result: CheckResult) -> str:
+    if result.verdict is Verdict.VIOLATED:
+        return f"it is violated: {result.violations[0].summary}" if result.violations else "it is violated."
+    return "it holds." if result.verdict is Verdict.HOLDS else "it cannot be decided."
 
 
 def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:
@@ -192,5 +206,6 @@ def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alt
 def _ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
     """Spells out both readings, and the option that chooses each."""
     sentence = f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. If {other.reading}, {outcome}"
-    steps = (f"if the guess is right: {guess.declare}", f"if {other.reading}: {other.declare}")
+    otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
+    steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
     return Doubt(result, Statement(Why.AMBIGUOUS, sentence), steps)

@@ -51,3 +51,9 @@ def test_a_column_beside_the_known_one_is_another_field():
     result = run({"process": "n1", "lamport": 3, "lamports": 0})
     assert result.exit_code == 0
     assert not any("lamports" in assumption for assumption in result.rests_on)
+
+
+def test_a_run_with_nothing_else_to_examine_asks_about_the_near_miss():
+    result = tracekit.analyze(pd.DataFrame([{"process": "n1", "kind": "internal", "lamprot": k} for k in (1, 2)]))
+    assert result.exit_code == 3
+    assert result["clock.lamport"].tried[-1] == "if not: write lamport, in the log or in its mapping"

@@ -58,7 +58,7 @@ def misspellings(trace: Trace) -> Guess | None:
         return None
     written, known, several = listed(list(meant)), listed(list(dict.fromkeys(meant.values()))), len(meant) > 1
     corrected = Alternative(
-        f"{written} {'mean' if several else 'means'} {known}",
+        "they are misspelled" if several else "it is misspelled",
         f"{'they look' if several else 'it looks'} like {known}",
         f"write {known}, in the log or in its mapping",
         lambda: _corrected(trace, columns, events),
