@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.immutable import immutable
@@ -19,6 +20,7 @@ from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.rows import Table
 from tracekit.mappings.statements import transactions
 from tracekit.mappings.timing import as_values, numbers
+from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
 
 CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
@@ -95,7 +97,7 @@ def operations_as_events(
         stamp = "start" if "start" in columns else "end"
         columns["start"], columns["end"], error_ns = _times(columns, resolutions)
         rounding = error_ns or max(resolutions["start"], resolutions["end"])
-        columns |= _one_after_another(columns, stamp, rounding, guesses)
+        columns |= _one_after_another(columns, table, stamp, rounding, guesses)
     if "transaction" in columns:
         rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
@@ -104,7 +106,9 @@ def operations_as_events(
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
 
 
-def _one_after_another(columns: Mapping[str, Values], stamp: str, rounding: int, guesses: Guesses) -> dict[str, Values]:
+def _one_after_another(
+    columns: Mapping[str, Values], table: Table, stamp: str, rounding: int, guesses: Guesses
+) -> dict[str, Values]:
     """Returns the start or end that removes the overlaps between a process's calls that rounding explains.
 
     A process that also has larger overlaps makes several calls at once, so its calls stay as they are.
@@ -115,6 +119,7 @@ def _one_after_another(columns: Mapping[str, Values], stamp: str, rounding: int,
     rows, times = np.flatnonzero(columns["start"].present & columns["end"].present), start if stamp == "start" else end
     rows = rows[:: _direction(times[rows])]
     rows = rows[order_by(columns["process"].codes[rows], times[rows])]
+    rows, copies, originals = _without_copies(rows, times, table)
     process = columns["process"].codes[rows]
     overlap = np.where(process[1:] == process[:-1], end[rows[:-1]] - start[rows[1:]], 0)
     large = (overlap > rounding) & ~columns["outcome"].among(("info",))[rows[:-1]]  # a call may outlast its timeout
@@ -138,9 +143,23 @@ def _one_after_another(columns: Mapping[str, Values], stamp: str, rounding: int,
     earlier, later = rows[:-1][small], rows[1:][small]
     if stamp == "start":
         end[earlier] = start[later]
+        end[copies] = end[originals]
         return {"end": as_values(end, columns["end"].present)}
     start[later] = end[earlier]
+    start[copies] = start[originals]
     return {"start": as_values(start, columns["start"].present)}
+
+
+def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int64, Int64]:
+    """Separates the rows that repeat the row before them, and returns them with their originals.
+
+    They must keep the times of their originals, or a line that was shipped twice would look like two calls.
+    """
+    is_copy, tied = np.zeros(len(rows), np.bool_), np.flatnonzero(times[rows[1:]] == times[rows[:-1]])
+    if len(tied):
+        is_copy[tied + 1] = numbers_of(pc.equal(table.texts.take(rows[tied]), table.texts.take(rows[tied + 1])))
+    distinct = rows[~is_copy]
+    return distinct, rows[is_copy], distinct[np.cumsum(~is_copy)[is_copy] - 1]
 
 
 def _direction(times: Int64) -> int:
