@@ -333,7 +333,8 @@ def checkpoint(p: Pbft) -> Finding:
             Statement(Why.FIELD_MISSING, "who signed its proof is not recorded (pbft.signers)"),
             certain=np.full(len(stable), True),
         ),
-        reasons=p.partly_recorded(p.named("pbft.checkpoint", "pbft.stable_checkpoint"), "pbft.sequence"),
+        reasons=p.partly_recorded(p.named("pbft.checkpoint", "pbft.stable_checkpoint"), "pbft.sequence")
+        or p.partly_recorded(p.named("pbft.checkpoint"), "pbft.state"),
         rests_on=p.rests_on,
     )
 

@@ -93,7 +93,7 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s, c, "message-lost",
         "{q} received the marker of snapshot {s} from {p}, but not {messages}, which {p} had sent before it. The "
         "algorithm needs channels that lose nothing.",
-        "sent marker_sent marker_received", s.lost_before(c, c.marker_sent), certain=False,
+        "sent marker_sent marker_received", s.unreceived_before(c, c.marker_sent), by_loss=True,
     )  # fmt: skip
     yield forbid(
         s, c, "marker-overtook-message",

@@ -55,7 +55,7 @@ def compare_channel_states(
     yield forbid(
         s, c, "message-missing-in-channel",
         f"{{q}} left {{messages}} out of the channel from {{p}} for snapshot {{s}}. {which}", shown,
-        (of[lacking], message[lacking[: len(message)]]), doubt=unclear,
+        (of[lacking], message[lacking[: len(message)]]), doubt=unclear, by_loss=True,
         why=Statement(Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"),
     )  # fmt: skip
     yield forbid(

@@ -106,7 +106,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     )  # fmt: skip
     c = with_listed_messages(s, c)
     sender, receiver = s.cut(c)
-    late, lost = s.traffic.late(c, sender, receiver), s.lost_before(c, sender)
+    late, lost = s.traffic.late(c, sender, receiver), s.unreceived_before(c, sender)
     yield from compare_channel_states(
         s, c, (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
         "The channel's state is what {p} sent before its recording and {q} had not received at its own.",

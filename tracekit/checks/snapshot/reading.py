@@ -310,7 +310,8 @@ class Snapshots(Timeline):
     @cached_property
     def started(self) -> Bool:
         """Shape (names,): processes whose first recorded event is their start."""
-        return isin(np.arange(len(self.names)), self.process[self.first & self.named(INIT)])
+        starts = isin(np.arange(len(self.names)), self.process[self.first & self.named(INIT)])
+        return starts | self.among(self.gaps.declared_all)
 
     def records_sort(self, sort: str) -> Bool:
         """Shape (names,): processes that record events of this sort, always with their snapshot and channel."""
@@ -333,12 +334,13 @@ class Snapshots(Timeline):
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
         return lost
 
-    def lost_before(self, c: Channels, sent: Int64) -> Pairs:
-        """The messages of each channel that were sent before `sent` and evidently never received."""
-        lost = self.computation[self.lost]
-        channel, message = c.join(lost, "sender", "receiver")
-        before = lost.at[message] < sent[channel]
-        return channel[before], self.lost[message[before]]
+    def unreceived_before(self, c: Channels, sent: Int64) -> Pairs:
+        """The messages of each channel that were sent before `sent`, and whose receipt is not recorded."""
+        numbers = np.flatnonzero(self.computation.received == UNRECORDED)
+        unreceived = self.computation[numbers]
+        channel, message = c.join(unreceived, "sender", "receiver")
+        before = unreceived.at[message] < sent[channel]
+        return channel[before], numbers[message[before]]
 
     def whole(self, c: Channels) -> Bool:
         """The channels whose senders record their sends and whose receivers record their receipts."""

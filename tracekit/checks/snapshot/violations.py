@@ -23,7 +23,7 @@ Subject = Literal["channel", "sender", "receiver", "snapshot"]
 def forbid(
     s: Snapshots, c: Notes, anomaly: str, sentence: str, shown: str, broken: Bool | Pairs, *,
     absent: str = "", doubt: Bool | bool = False, why: Statement | None = None, certain: bool = True,
-    names: Callable[[int], Sequence[str]] | None = None, subject: Subject = "channel",
+    names: Callable[[int], Sequence[str]] | None = None, subject: Subject = "channel", by_loss: bool = False,
 ) -> Finding:  # fmt: skip
     """A rule that no channel from p to q may break.
 
@@ -38,11 +38,16 @@ def forbid(
     certain: whether no missing event could explain it, apart from the absent one and receipts of the messages.
     names: the names of the messages by channel number, if `broken` does not give them.
     subject: what the violation's facts name.
+    by_loss: a message breaks the rule by never arriving, so its receipt may only be unrecorded.
     """
     channel, message = broken if isinstance(broken, tuple) else (np.flatnonzero(broken), None)
     missing = np.full(len(c), False)
-    if message is not None:  # A message that was never received may only lack its line.
-        missing = ~isin(np.arange(len(c)), channel[s.computation.received[message] < UNRECORDED])
+    if by_loss and message is not None:
+        received = s.computation.received[message] < UNRECORDED
+        missing = ~isin(np.arange(len(c)), channel[received])
+        unseen = isin(np.arange(len(c)), channel) & missing & ~isin(np.arange(len(c)), channel[isin(message, s.lost)])
+        if unseen.any():
+            doubt, why = doubt | unseen, Statement(Why.EVENTS_MISSING, "a receipt that was not recorded may explain it")
     if absent:
         missing = c.columns[absent] == UNRECORDED
         why = Statement(Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it")
@@ -56,7 +61,7 @@ def forbid(
         line = ""
         if absent and missing[i]:
             line = EVENTS[absent].line
-        elif len(chosen) == 1 and chosen.received[0] == UNRECORDED:
+        elif by_loss and len(chosen) == 1 and chosen.received[0] == UNRECORDED:
             line = "{q} receives {messages} from {p}"
         return describe_violation(s, anomaly, c[[i]], subject, sentence, events, messages, line)
 
