@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from typing import BinaryIO
 
@@ -53,9 +54,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 def _doubts(trace: Trace) -> str:
     """Returns the metadata without which the file could pass although its source cannot. It is usually empty."""
-    metadata = {name: json.loads(text) for name, text in metadata_of(trace).items()}
+    suspicious = tuple(account for account in trace.accounts if any(shape.fields for shape in account.shapes))
+    metadata = {name: json.loads(text) for name, text in metadata_of(replace(trace, accounts=suspicious)).items()}
     questions = {name: value for name, value in metadata["tracekit.run"].items() if name in ("unsure", "unread")}
-    suspicious = any(shape.fields for account in trace.accounts for shape in account.shapes)
     if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE)):
         return ""
     kept = {name: metadata[name] for name in ("tracekit.set_aside", "tracekit.accounts") if name in metadata}

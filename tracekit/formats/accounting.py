@@ -244,8 +244,7 @@ class Ledger(Rejects):
             return
         from tracekit.formats.leftovers import Judge
 
-        key = None if trace is None else trace.get("key")
-        keys = [] if key is None or key.texts is None else key.texts[:SAMPLE].to_pylist()
+        keys = _keys(trace)
         rest = self.status == UNEXPLAINED
         for some in self.messages:
             places = some.lines - self.offset
@@ -299,6 +298,14 @@ class Ledger(Rejects):
                 some = np.flatnonzero(labels == label)
                 rejects.add_many(self.line_of(numbers[some]).tolist(), why, _texts_of(text, some), field)
         return rejects.result()
+
+
+def _keys(trace: Trace | None) -> list[str] | None:
+    """Returns some of the keys of a history, or None if the trace is not one."""
+    if trace is None or "f" not in trace:
+        return None
+    key = trace.get("key")
+    return [] if key is None or key.texts is None else list(key.texts[:SAMPLE].to_pylist())
 
 
 def _is_harmless(reason: str) -> bool:

@@ -43,6 +43,7 @@ _STACK_TRACE = re.compile(
     r"|goroutine \d|created by |During handling |Exception in |[\w.$]*(?:Exception|Error)(?::|$)|[\w./*()-]+\(.*\)$)"
 )
 _SOURCE_CODE = re.compile(r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))")
+_HEDGES = re.compile("|".join((*word_list("hedges"), r"request\w*")))
 _GARBAGE = re.compile(r"[\x00-\x08\x0e-\x1a\x1c-\x1f\ufffd]")
 _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
@@ -98,11 +99,11 @@ class Judge:
     Parameters
     ----------
     models: some lines that were used.
-    keys: some of the keys that the run's operations name.
+    keys: some of the keys that the run's operations name, or None if it has no operations.
     """
 
-    def __init__(self, clues: Clues, models: pa.Array, keys: Collection[str] = ()) -> None:
-        self.clues = clues
+    def __init__(self, clues: Clues, models: pa.Array, keys: Collection[str] | None = None) -> None:
+        self.clues, self.has_calls = clues, keys is not None
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
@@ -112,7 +113,7 @@ class Judge:
         self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
         self.messages = list(dict.fromkeys(map(self._message, whole)))
         self.vocabularies = {words for message in self.messages if (words := _vocabulary(message))}
-        self.keys = {key for key in mask(pa.array(list(keys), pa.string())).labels if re.search(r"[^\W\d]", key)}
+        self.keys = {key for key in mask(pa.array(list(keys or ()), pa.string())).labels if re.search(r"[^\W\d]", key)}
         self.close_looks = 0
 
     def fields(self, line: str, shape: str) -> tuple[str, ...]:
@@ -148,6 +149,9 @@ class Judge:
 
     def _resembles(self, message: str) -> bool:
         words = _vocabulary(message)
+        # "Waiting for lock db" is no grant. A call that "failed", however, may have taken effect.
+        if not self.has_calls and any(_HEDGES.fullmatch(word) for word in words.difference(*self.vocabularies)):
+            return False
         for model in self.vocabularies:
             shared = len(words & model)
             if shared >= SHARED_WORDS * len(model) and 3 * shared >= len(words):

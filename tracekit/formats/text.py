@@ -276,6 +276,12 @@ class Clues:
     dismissed: tuple[str, ...] | None = None
 
 
+def is_prose(row: str, delimiter: str, columns: int) -> bool:
+    """Whether a line of a table may be a title or other output, since it has words and far too few cells."""
+    cells = row.split(delimiter)
+    return len(cells) == 1 or (2 * len(cells) <= columns + 1 and any(len(cell.split()) > 1 for cell in cells))
+
+
 class Rejects:
     """Collects the rows and fields that a reader skips, with their line numbers.
 

@@ -238,6 +238,8 @@ def _recognise(path: Path, head: bytes) -> Format:
         fitting = [f for f in formats().values() if f.can_read(path, head)]
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
     fitting = [f for f in fitting if not f.fallback] or fitting
+    if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source
+        fitting = [f for f in fitting if f.name.startswith("tracekit-")] or fitting
     if len(fitting) == 1:
         return fitting[0]
     if fitting:

@@ -21,7 +21,7 @@ from tracekit.base.arrays import Bool, Int64, difference
 from tracekit.base.threads import parallel_map
 from tracekit.formats.expressions import Expression
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
-from tracekit.formats.text import CLOSES_QUOTE, INSIDE_QUOTES, Rejects, split_lines, strip_colours
+from tracekit.formats.text import CLOSES_QUOTE, INSIDE_QUOTES, Rejects, is_prose, split_lines, strip_colours
 from tracekit.formats.values import Values, number_or_text, parse
 from tracekit.mappings.json_documents import split_documents
 from tracekit.mappings.mapping import Layout
@@ -529,7 +529,7 @@ def _read_with_csv(
             kept.append(cells)
             places.append(place)
         elif cells:
-            if len(cells) == 1:  # a title or a footer, unless it looks like the start of a row
+            if is_prose(rows.dialect.delimiter.join(cells), rows.dialect.delimiter, columns):
                 rejects.doubt([int(lines[place])])
             reason = "the row has not as many cells as there are columns"
             rejects.add(int(lines[place]), reason, rows.dialect.delimiter.join(cells))

@@ -31,7 +31,7 @@ EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3
 KINDS = ("invoke", "ok", "fail", "info")
 BETWEEN = r"^(?:[\s,()\[\]]|;[^\n]*|#[A-Za-z]\w*[./][\w./-]+)*$"
 """Matches what may be between operations: brackets, comments and tags."""
-CLUES = Clues(suspect=r'[:"](?:type|process|value|index|time|f|invoke|ok|fail|info)\b|[\]}]\s*$')
+CLUES = Clues(suspect=r'[:"](?:type|process|value|index|time|f|invoke|ok|fail|info)\b|\}[\s\],]*$')
 _BEFORE = re.compile(rb"(?:\xef\xbb\xbf)?(?:[\s,(\[]|;[^\n]*\n|#[\w./-]+)*\{")
 _TYPE = re.compile(rb':type\s+:(?:invoke|ok|fail|info)\b|"type"\s*:\s*"(?:invoke|ok|fail|info)"')
 _PROCESS = re.compile(rb':process\s+[:"\d-]|"process"\s*:\s*["\d-]')
@@ -88,7 +88,7 @@ def read(path: Path) -> list[Trace]:
     if not rows.usable.any():
         raise wrong_format(path, NAME, first_line(data), f"operations such as  {EXAMPLE}")
     columns, inferred = _columns(path, maps, rows, kind)
-    if maps.open > 0:
+    if maps.open > _brackets_of_other_output(maps):
         rejects.add(len(rejects.status) + 1, "the list of operations is not closed: its end may be missing")
     kept = np.flatnonzero(rows.usable)
     always_kept = {"value"} & maps.kept.keys()  # nil is a result too
@@ -97,6 +97,15 @@ def read(path: Path) -> list[Trace]:
     }
     trace = assemble(columns, at=str(path), path=str(path), inferred=inferred)
     return [real_time(rejects.close(trace, CLUES, rows=rows.lines[kept]))]
+
+
+def _brackets_of_other_output(maps: Maps) -> int:
+    """Counts the brackets that only seem to open the list, because they start a line such as ``[INFO] ready``."""
+    data, opened = maps.source.data, 0
+    for start, end in maps.spans[maps.status == NO_MAP].tolist() if maps.open > 0 else ():
+        before = data[data.rfind(b"\n", 0, start) + 1 : start]
+        opened += before.strip() in (b"[", b"(") and b"{" not in data[start:end]
+    return opened
 
 
 def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:

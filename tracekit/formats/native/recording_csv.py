@@ -28,6 +28,7 @@ from tracekit.formats.text import (
     Clues,
     constant,
     first_line,
+    is_prose,
     offsets_of,
     read_bytes,
     wrong_format,
@@ -158,7 +159,7 @@ def _table(path: Path, data: bytes, rejects: Ledger) -> tuple[pa.Table, NDArray[
     for number, text in bad:
         if number is not None and 2 <= number <= len(lines) + 1:
             kept[number - 2] = False
-            rejects.doubt([] if "," in text else [int(lines[number - 2])])
+            rejects.doubt([int(lines[number - 2])] if is_prose(text, ",", len(header)) else [])
             rejects.add(int(lines[number - 2]), WRONG_WIDTH, text)
     if b'"' in data:
         _account_for_long_rows(lines, len(header), rejects)

@@ -114,7 +114,7 @@ class _Reader:
         self.state = np.zeros(6, np.int64)
         self.state[LINE] = self.line = 1
         self.around = bytearray()
-        self.safe = 0
+        self.safe = self.broken_line = 0
         self.runs = 0
         self.waiting: list[tuple[bytes, int, NDArray[np.int64]]] = []
 
@@ -167,7 +167,7 @@ class _Reader:
         if text.strip():
             value = loads(text)
             if value is None:
-                self._skip(line, NOT_JSON, shown)
+                self._skip_text(line, text.strip().decode("utf-8", "replace"))
             else:
                 self._count_others(text, value, line, has_records=safe > 0)
                 self.document(value, line)
@@ -178,7 +178,10 @@ class _Reader:
         self.rejects.add(line, reason, text)
 
     def _skip_text(self, line: int, text: str) -> None:
-        self._skip(line, NOT_JSON if re.search(r'[{}]|": ?', text) else NO_EVENT, text[:SHOWN])
+        is_json = re.search(r'[{}]|": ?|^\[\d+[],]', text) is not None
+        if not is_json or line != self.broken_line:
+            self._skip(line, NOT_JSON if is_json else NO_EVENT, text[:SHOWN])
+        self.broken_line = line if is_json else self.broken_line
 
     def _count_others(self, text: bytes, value: Any, line: int, *, has_records: bool) -> None:
         """Counts the records that a document has outside the arrays that were read, by the keys that every one has."""
