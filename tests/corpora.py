@@ -9,6 +9,18 @@ import pytest
 
 CORPORA = Path(__file__).parents[1] / "../shared/corpora"
 
+NOTHING_TO_CHECK = {
+    "jepsen-edn/cas-register/good/mongodb-v0-ack-rollback-9.edn",
+    "jepsen-edn/cas-register/good/mongodb-v0-ack-rollback-10.edn",
+    "jepsen-edn/workloads/counter.edn",
+}
+"""Their sources pass them, but they could not have failed: no operation succeeds, or nobody reads the counter."""
+
+
+def verdict_of(entry: dict[str, str]) -> str:
+    """The verdict that a recording must get."""
+    return "unknown" if entry["path"] in NOTHING_TO_CHECK else entry["expected"].partition(":")[0]
+
 
 def corpus(relative: str) -> Path:
     """The path of one recording; skips the test, with the reason, where the folder is absent."""

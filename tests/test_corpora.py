@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.corpora import corpus, manifest
+from tests.corpora import corpus, manifest, verdict_of
 from tracekit.analysis import analyze
 from tracekit.execution import Execution, Options
 from tracekit.inputs.reading import read_traces
@@ -73,7 +73,7 @@ CONSISTENCY = [e for e in ENTRIES if e.get("model") in MODELS]
 @pytest.mark.parametrize("entry", CONSISTENCY, ids=ids)
 def test_linearizability(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
-    assert str(judge(entry, trace, "consistency.linearizable").verdict) == entry["expected"]
+    assert str(judge(entry, trace, "consistency.linearizable").verdict) == verdict_of(entry)
 
 
 @pytest.mark.parametrize("entry", [e for e in ENTRIES if e.get("check") == "clock.vector"], ids=ids)
@@ -95,7 +95,7 @@ def test_the_folder_is_the_strongest_weak_level_that_holds(entry: dict[str, Any]
 def test_the_workloads_of_elle_and_jepsen(entry: dict[str, Any]) -> None:
     (trace,) = read(entry)
     (found,) = analyze(trace, options=Options(model=entry["model"].replace("_", "-"))).required
-    assert str(found.verdict) == entry["expected"].partition(":")[0]
+    assert str(found.verdict) == verdict_of(entry)
     assert entry["check"] in (found.check, "the workload named by the model")
 
 

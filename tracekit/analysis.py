@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.base.arrays import unique
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
@@ -93,6 +93,8 @@ def _judge(
     by_name, skipped = _run_checks(chosen, execution, required, request.asked, spare_s, progress)
     unknown = {name for name, result in by_name.items() if result.verdict is Verdict.UNKNOWN} - request.named
     required -= {name for name in unknown if is_undecidable(name, execution.trace.run)}
+    for name in required & by_name.keys():
+        by_name[name] = replace(by_name[name], rests_on=(*by_name[name].rests_on, *request.guesses(name, execution)))
     results = [replace(result, check=name, required=name in required) for name, result in by_name.items()]
     return results, _not_checked(applicable, execution, skipped, len(applicable) - len(chosen))
 
@@ -139,7 +141,14 @@ def _run_checks(
     for name in models & applicable.keys():
         # A violation of a weaker model violates all stronger ones, however hard those are to decide.
         if name not in results_by_name or results_by_name[name].verdict is Verdict.UNKNOWN:
-            answer = ladder.follows(name, results_by_name, models)
+            # A model that was asked for and examined nothing passes only as part of a required one that did.
+            vacuous = (
+                name in asked
+                and name in results_by_name
+                and has_code(results_by_name[name].reasons, Why.NOTHING_EXAMINED)
+            )
+            evidence = {other: result for other, result in results_by_name.items() if other in required or not vacuous}
+            answer = ladder.follows(name, evidence, models)
             results_by_name |= {name: answer} if answer is not None else {}
     return results_by_name, [name for name in skipped if name not in results_by_name]
 

@@ -11,10 +11,11 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
-from tracekit.isolation.checks import on_request
+from tracekit.isolation.checks import default_level, on_request
 from tracekit.registry import check_names, checks_about, find_check, monitor_checks, select_checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.rules.check import Check
+from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
 
 
@@ -65,6 +66,11 @@ class Request:
                 applicable |= on_request(asked, execution)
         return applicable
 
+    def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
+        """What requiring a check rests on: an isolation level that nobody has named is a default."""
+        unnamed = not self.asked and execution.trace.run.claims is None
+        return (default_level(name),) if unnamed and name.startswith("isolation.") else ()
+
     def requires(self, candidate: Check, execution: Execution) -> bool:
         """Whether a check decides. The user's choice comes first, then the run's claims, then the check's default."""
         if candidate.asked is not None or candidate.name in self.named:
@@ -108,10 +114,15 @@ def _answered(results: Sequence[CheckResult]) -> set[str]:
     A rule may find no case of its own, such as a change of members, in a run whose protocol was examined. If no
     required check holds, there is no pass to withhold, and every check that ran keeps its own result.
     """
-    examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or r.remark}
+    examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or _only_measures(r)}
     passing = any(result.required and result.verdict is Verdict.HOLDS for result in results)
     protocols = {_family(r.check) for r in results if r.check in examined or not passing}.difference(ladder.FAMILIES)
     return examined | {result.check for result in results if _family(result.check) in protocols}
+
+
+def _only_measures(result: CheckResult) -> bool:
+    """Whether a check without a verdict has measured something. The remark of a model says why it does not apply."""
+    return bool(result.remark) and result.check not in ladder.RELATED
 
 
 def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:

@@ -10,9 +10,11 @@ from typing import Any
 from hypothesis import strategies as st
 
 from tests.oracle.linearizability import Op
+from tracekit.base.statements import Why, code_of
 from tracekit.consistency.history import history_of
 from tracekit.consistency.subhistories import Subhistories, split_by_key
 from tracekit.execution import Execution, Options
+from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
@@ -38,6 +40,16 @@ OBJECT_CALLS: dict[str, tuple[str, ...]] = {
 EMPTY = {"counter": "0", "set": "[]", "queue": "[]", "multi-register": "{}"} | dict.fromkeys(
     ("register", "cas-register", "kv"), "nil"
 )
+
+
+def vacuous(found: CheckResult) -> bool:
+    """Whether a check is undecided only because nothing could have broken it."""
+    return found.verdict is Verdict.UNKNOWN and [*map(code_of, found.reasons)] == [Why.NOTHING_EXAMINED]
+
+
+def by_definition(found: CheckResult) -> Verdict:
+    """The verdict to compare with a definition, by which a history holds if nothing in it could break the rule."""
+    return Verdict.HOLDS if vacuous(found) else found.verdict
 
 
 def empty(model: str) -> str:

@@ -14,7 +14,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.consistency.histories import empty, object_history, trace_of
+from tests.consistency.histories import by_definition, empty, object_history, trace_of, vacuous
 from tests.oracle.linearizability import Op, explains, explains_object, linearizable, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tracekit.consistency.linearizability.check import linearizable as check
@@ -65,7 +65,7 @@ def draw(family: Family, rng: random.Random) -> list[Op]:
 def wrong_object(ops: list[Op], model: str, found: CheckResult) -> str:
     """As `wrong`, for a model with a step function."""
     start, after = OBJECTS[model]
-    if (found.verdict is Verdict.HOLDS) != linearizable_object(ops, start, after) or found.reasons:
+    if by_definition(found) is not (Verdict.HOLDS if linearizable_object(ops, start, after) else Verdict.VIOLATED):
         return f"the check says {found.verdict} {found.reasons}"
     if found.verdict is Verdict.HOLDS and "keys" in (found.certificate or {}):
         for entry in found.certificate["keys"]:
@@ -89,7 +89,7 @@ def judged(ops: list[Op], model: str) -> CheckResult | None:
 
 def wrong(ops: list[Op], family: Family, found: CheckResult) -> str:
     """What is wrong with a result; empty where nothing is."""
-    if (found.verdict is Verdict.HOLDS) != linearizable(ops, **family.oracle) or found.reasons:
+    if by_definition(found) is not (Verdict.HOLDS if linearizable(ops, **family.oracle) else Verdict.VIOLATED):
         return f"the check says {found.verdict} {found.reasons}"
     if found.verdict is Verdict.HOLDS and found.certificate:
         for entry in found.certificate["keys"]:
@@ -105,13 +105,13 @@ def wrong_together(histories: list[list[Op]], model: str, definition: Family | N
     found = _judged_keys(histories, model)
     broken = {k for k, answer in enumerate(holds) if not answer}
     said = set(found.facts.get("violated_keys", ()))
-    if said != broken or found.reasons:
+    if said != broken or (found.reasons and not vacuous(found)):
         return f"the check says {said} of keys {broken}, {found.reasons}", 0
     kept = [ops for ops, answer in zip(histories, holds, strict=True) if answer]
     if not any(op.outcome != "info" and op.end is not None for ops in kept for op in ops):
         return "", len(kept)
     found = _judged_keys(kept, model)
-    if found.verdict is not Verdict.HOLDS:
+    if by_definition(found) is not Verdict.HOLDS:
         return f"the check says {found.verdict} {found.reasons} of those that hold", 0
     for entry in found.certificate["keys"] if found.certificate and "keys" in found.certificate else ():
         ops, order = _places(kept, entry)

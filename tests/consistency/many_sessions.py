@@ -17,6 +17,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from tests.consistency.histories import by_definition
 from tests.consistency.programs import Call, program_of, rows_of_call, trace_of_calls
 from tests.oracle.causal import Op, is_cc, is_ccv, is_cm, is_pram, is_sequential
 from tests.oracle.certificates import refuted
@@ -85,7 +86,7 @@ def sessions_problem(names: tuple[str, ...], rng: random.Random, tally: Tally, u
         found = checks()[name].run(execution, execution.options)
         wanted = Verdict.HOLDS if ORACLES[name][1](program) else Verdict.VIOLATED
         tally[name, str(found.verdict)] += 1
-        if found.verdict is not wanted:
+        if by_definition(found) is not wanted:
             return f"{name}: {found.verdict} {found.reasons}, by definition {wanted}\n{calls}"
         if found.verdict is Verdict.HOLDS and found.certificate is not None:
             tally[name, "certificates"] += 1
@@ -109,7 +110,7 @@ def repeated_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -
             return f"{name}: {found.verdict}, and it is not\n{calls}"
         if found.verdict is Verdict.HOLDS and (why := refuted(found.certificate, calls)):
             return f"{name}: the certificate is none: {why}\n{found.certificate}\n{calls}"
-        if found.verdict is Verdict.UNKNOWN and "NP-hard" not in found.reasons[0]:
+        if by_definition(found) is Verdict.UNKNOWN and "NP-hard" not in found.reasons[0]:
             return f"{name}: {found.reasons}\n{calls}"
     return ""
 
@@ -197,7 +198,7 @@ def staleness_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) 
     strange = early or any(op.value is not None and op.value not in written for op in reads)
     wanted = Verdict.VIOLATED if worst > bound or strange else Verdict.HOLDS
     tally[name, str(found.verdict)] += 1
-    if found.verdict is not wanted or found.facts["most_versions_behind"] != worst:
+    if by_definition(found) is not wanted or found.facts["most_versions_behind"] != worst:
         return f"{name}: {found.verdict} {found.facts}, wanted {wanted}, {worst} behind\n{ops} {outcomes}"
     exact, k = least_k(done), found.facts["k"]
     if strange:

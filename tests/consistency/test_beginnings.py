@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from tests.consistency.histories import object_history, trace_of
+import tracekit
+from tests.consistency.histories import by_definition, object_history, trace_of
 from tests.consistency.linearizability.test_linearizable import judge, relevant
 from tests.consistency.programs import program
 from tests.consistency.programs import trace_of as trace_of_program
@@ -44,10 +45,10 @@ def test_a_register_begins_as_declared_or_with_whatever_fits() -> None:
             continue
         for initial in (None, 2):
             found = judge(trace_of(ops, clock="index"), f"cas-register:initial={'nil' if initial is None else initial}")
-            assert (found.verdict is Verdict.HOLDS) == linearizable(ops, initial=initial), (ops, initial, found)
+            assert (by_definition(found) is Verdict.HOLDS) == linearizable(ops, initial=initial), (ops, initial, found)
         fits = any(linearizable(ops, initial=initial) for initial in (None, 1, 2, 3, *range(5, 10), "another"))
         anyhow = judge(trace_of(ops, clock="index"), "cas-register:initial=any")
-        assert (anyhow.verdict is Verdict.HOLDS) == fits, (ops, anyhow)
+        assert (by_definition(anyhow) is Verdict.HOLDS) == fits, (ops, anyhow)
         silent = judge(trace_of(ops, clock="index"), "cas-register")
         assert fits or silent.verdict is Verdict.VIOLATED, (ops, silent)
         assert silent.verdict is not Verdict.HOLDS or fits, (ops, silent)
@@ -81,9 +82,9 @@ def test_an_object_begins_as_declared_or_with_whatever_fits(model: str) -> None:
             judge(trace_of(ops, clock="index"), f"{model}:initial={text}"),
             linearizable_object(ops, state, after),
         )
-        assert (found.verdict is Verdict.HOLDS) == holds, (ops, found)
+        assert (by_definition(found) is Verdict.HOLDS) == holds, (ops, found)
         seen[holds] += 1
-        anyhow = judge(trace_of(ops, clock="index"), f"{model}:initial=any").verdict is Verdict.HOLDS
+        anyhow = by_definition(judge(trace_of(ops, clock="index"), f"{model}:initial=any")) is Verdict.HOLDS
         fits = any(linearizable_object(ops, state, after) for state in every)
         assert anyhow == fits if model != "queue" else anyhow or not fits, (ops, anyhow)
     assert min(seen.values()) > 3
@@ -107,7 +108,8 @@ def test_what_is_read_first_is_taken_for_the_beginning_and_said() -> None:
 def test_first_reads_that_differ_leave_it_open_with_the_way_out() -> None:
     ops = [ZERO[0], Op("read", None, 3, "ok", 0, 1), *ZERO[1:]]
     found = judge(trace_of(ops, ["x", "y", "x", "x"], clock="index"))
-    assert found.verdict is Verdict.UNKNOWN and "--model kv:initial=VALUE" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN
+    assert [step.rpartition(" ")[2] for step in found.tried] == ["kv:initial=any", "kv:initial=nil"]
     assert judge(trace_of(ops, ["x", "y", "x", "x"], clock="index"), "kv:initial=any").verdict is Verdict.HOLDS
     counter = [Op("read", None, 7, "ok", 0, 1), Op("inc", None, None, "ok", 2, 3), Op("read", None, 8, "ok", 4, 5)]
     assert judge(trace_of(counter, clock="index"), "counter").verdict is Verdict.UNKNOWN
@@ -171,3 +173,34 @@ def begun(step: Step, x: int | None, y: int | None) -> Step:
     if step.f == "w" or initial is None:
         return step
     return replace(step, value=None if step.value == initial else 98 if step.value is None else step.value)
+
+
+@pytest.mark.parametrize("expect", ["linearizable", "causal", "strict-serializable"])
+@pytest.mark.parametrize(
+    ("calls", "verdict"),
+    [
+        ("get x 0, put x 1, get x 1", "holds"),
+        ("get x 0, put x 1, put x 0 fail, get x 1", "holds"),
+        ("put x 0 fail, get x 0", "violated"),
+        ("get x 0, put x 1, put x 0", "unknown"),
+        ("get x 0, put x 1, put x 0 info", "unknown"),
+        ("get x 0, put y 0", "unknown"),
+        ("get y nil, get x 3, put x 3", "violated"),
+    ],
+)
+def test_only_a_value_that_the_run_never_writes_is_inferred(expect: str, calls: str, verdict: str) -> None:
+    history = [
+        ("a", f, key, None if value == "nil" else int(value), 2 * n, 2 * n + 1, *outcome)
+        for n, (f, key, value, *outcome) in enumerate(map(str.split, calls.split(", ")))
+    ]
+    result = tracekit.analyze(history, expect=expect)
+    assert result.verdict == verdict
+    for step in {step for found in result.required for step in found.tried if "--model" in step}:
+        assert tracekit.analyze(history, expect=expect, model=step.rpartition(" ")[2]).verdict != "unknown", step
+
+
+def test_the_defaults_are_guesses_with_their_options() -> None:
+    registers = tracekit.analyze([("a", "put", "x", 1, 0, 1), ("b", "get", "x", 1, 2, 3)])
+    transactions = tracekit.analyze([("a", "txn", None, [("r", "x", None)], 0, 1)])
+    options = {guess["declare"] for result in (registers, transactions) for guess in result.to_json()["guesses"]}
+    assert options >= {"--model kv", "--model kv:initial=nil", "--skew DURATION", "--expect strict-serializable"}

@@ -87,7 +87,7 @@ def test_what_each_shows() -> None:
 
 
 def test_long_orders_are_left_out_and_that_is_said() -> None:
-    text = " ".join(f"w(x{i})" for i in range(1, 1001)) + " | r(x1)"
+    text = " ".join(f"w(x{i})" for i in range(1, 1001)) + " r(x1000) r(x1000) w(y1) | r(x1)"
     for name in CERTIFYING:
         found = judge(trace_of(program(text)), name)
         assert found.verdict is Verdict.HOLDS and "too many to list" in found.certificate["omitted"], name

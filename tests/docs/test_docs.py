@@ -78,7 +78,8 @@ def readme_folder(tmp_path: Path) -> Path:
     history = tmp_path / "store/latest/history.edn"
     history.parent.mkdir(parents=True)
     write = "{:process 0, :type :%s, :f :write, :value 1, :index %d}\n"
-    history.write_text(write % ("invoke", 0) + write % ("ok", 1))
+    read = write.replace(":write", ":read")
+    history.write_text(write % ("invoke", 0) + write % ("ok", 1) + read % ("invoke", 2) + read % ("ok", 3))
     (tmp_path / "chord.log").write_text('a {"a":1}\nsends\nb {"b":1, "a":1}\nreceives\n')
     (tmp_path / "node.toml").write_text(MAPPING)
     (tmp_path / "node.jsonl").write_text('{"node":"a","what":"out","id":1}\n{"node":"b","what":"in","id":1}\n')

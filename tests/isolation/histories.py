@@ -14,6 +14,7 @@ from itertools import count
 from random import Random
 from typing import Any
 
+from tests.consistency.histories import vacuous
 from tests.oracle import isolation as oracle
 from tests.oracle.isolation import Step, Txn
 from tracekit.consistency.ladder import implied
@@ -113,7 +114,7 @@ def compare(history: Sequence[Txn], workload: str) -> dict[str, CheckResult]:
         json.dumps(result.to_json())
         if result.verdict is Verdict.UNKNOWN:
             ambiguous = workload == "guards" or not (workload in EXACT or LEVELS[level].strong)
-            assert ambiguous or not any(txn.outcome == "ok" for txn in history), told
+            assert ambiguous or (vacuous(result) and oracle.holds(level, history)), told
             continue
         defined = LEVELS[level].strong or workload in (*EXACT, "repeated values")
         if result.verdict is Verdict.HOLDS:

@@ -121,7 +121,7 @@ class TestAssumptions:
 
     def test_initial_values(self) -> None:
         assert "initial value: 0" in judged("a: r x 0, r y 0, w x 1", "serializable").rests_on[0]
-        assert "initial=any" in judged("a: r x 5, r y 7", "serializable").reasons[0]
+        assert "initial=any" in judged("a: r x 5, r y 7", "serializable").tried[0]
         assert judged("a: r x 5, r y 7", "serializable", "rw-register:initial=any")
         assert judged("a: r x 5", "serializable", "rw-register:initial=0").violations
 

@@ -11,6 +11,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
 
+from tests.consistency.histories import vacuous
 from tests.examples import recording
 from tests.isolation.test_examples import WRITE_SKEW, history, judged
 from tracekit import Recorder, analyze
@@ -46,7 +47,8 @@ def test_balances_that_return_to_their_first_values_are_no_violation(balances: t
             txns.append(f"a: r {x} {state[x]}, r {y} {state[y]}, w {x} {state[x] - 1}, w {y} {state[y] + 1}")
             state[x], state[y] = state[x] - 1, state[y] + 1
         found = judged(";".join(txns), "strict-serializable")
-        assert found if len(set(balances)) == 1 else "initial=any" in found.reasons[0]
+        advised = found.tried[0].rpartition(" ")[2]
+        assert found.verdict is Verdict.UNKNOWN and judged(";".join(txns), "strict-serializable", advised)
         assert judged(";".join(txns), "strict-serializable", ANY)
 
 
@@ -62,9 +64,9 @@ def test_an_initial_value_that_cannot_be_inferred_is_asked_for(text: str) -> Non
     assert judged(text, "serializable", "rw-register:initial=100")
 
 
-def test_a_violation_says_if_nothing_shows_that_the_store_was_empty() -> None:
-    assert "initial state: empty" in judged("a: inc n 1; b: r n 2", "serializable").rests_on[0]
-    assert judged(WRITE_SKEW, "serializable").rests_on == ()
+def test_a_verdict_says_that_the_store_is_assumed_to_begin_empty() -> None:
+    for text in ("a: inc n 1; b: r n 2", WRITE_SKEW):
+        assert judged(text, "serializable").rests_on == ("initial value: nil (assumed)",)
 
 
 def test_a_scan_must_find_rows_that_nobody_changes() -> None:
@@ -107,7 +109,7 @@ def test_levels_judge_plain_operations_on_request(key: str) -> None:
     lines = ["a invoke f=write value=1", "a ok f=write", "b invoke f=read", "b ok f=read value=null"]
     stale = recording("\n".join(f"{line} {key}" for line in lines))
     assert analyze(stale, expect="serializable") and judged(stale, "strict-serializable").violations
-    assert judged(stale, "strict-serializable", "kv:nil=any")
+    assert vacuous(judged(stale, "strict-serializable", "kv:nil=any"))
     assert not any(found.check.startswith("isolation") for found in analyze(stale, expect="causal").checks)
 
 

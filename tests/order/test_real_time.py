@@ -111,7 +111,8 @@ def test_a_bound_for_one_client_is_not_ignored() -> None:
 
 
 def test_wrong_clocks_make_no_violation_of_linearizability() -> None:
-    result = judge("consistency.linearizable", CORRECT)
+    assert judge("consistency.linearizable", CORRECT).verdict is Verdict.HOLDS
+    result = judge("consistency.linearizable", [event for event in CORRECT if event.get("message") != 2])
     assert result.verdict is Verdict.UNKNOWN
     assert "messages show that they differ" in result.reasons[0] and "--skew" in result.tried[0]
     assert judge("consistency.linearizable", CORRECT, skew="2us").verdict is Verdict.HOLDS
@@ -124,7 +125,7 @@ def test_a_clients_own_stale_read_stays_a_violation(last: int) -> None:
     events = [event if "f" not in event else {"key": "x"} | event for event in events]
     result = judge("consistency.linearizable", events)
     assert result.verdict is Verdict.VIOLATED
-    assert "may be no violation" not in result.violations[0].summary
+    assert "may not be a violation" not in result.violations[0].unless
 
 
 @pytest.mark.parametrize(("told", "expected"), [(True, Verdict.VIOLATED), (False, Verdict.UNKNOWN)])
@@ -142,7 +143,7 @@ def test_a_servers_wrong_clock_excuses_nothing() -> None:
 
 def test_staleness() -> None:
     run, check = Run(bounds={"staleness_versions": 0}), "consistency.bounded-staleness"
-    assert judge(check, CORRECT, run).verdict is Verdict.UNKNOWN
+    assert judge(check, CORRECT, run).verdict is Verdict.HOLDS
     own = [*call("behind", 60, "write", 3), *call("behind", 70, "read", result=2)]
     result = judge(check, [*CORRECT, *own], run)
     assert (result.verdict, result.violations_total) == (Verdict.VIOLATED, 1)
@@ -157,7 +158,7 @@ def test_skew_does_not_apply_to_the_order_of_one_recorder() -> None:
 
 def test_strict_serializability() -> None:
     check = "isolation.strict-serializable"
-    assert judge(check, CORRECT).verdict is Verdict.UNKNOWN
+    assert judge(check, CORRECT).verdict is Verdict.HOLDS
     own = [*call("behind", 60, "write", 3), *call("behind", 70, "read", result=2)]
     assert judge(check, [*CORRECT, *own]).verdict is Verdict.VIOLATED
 
@@ -193,4 +194,4 @@ def test_a_correct_run_is_never_violated_by_wrong_clocks(model: str) -> None:
     for seed in range(40):
         events = run_with_wrong_clocks(random.Random(seed), model)
         if {"ahead", "behind"} <= {event["process"] for event in events if "f" in event}:
-            assert judge("consistency.linearizable", events, model=model).verdict is Verdict.UNKNOWN, seed
+            assert judge("consistency.linearizable", events, model=model).verdict is not Verdict.VIOLATED, seed

@@ -111,7 +111,7 @@ def test_nothing_passes_unexamined() -> None:
     with pytest.raises(CheckFailed, match="first error: TimeoutError"), Recording() as recorder, suppress(TimeoutError):
         recorder.wrap(Store()).put("x", "late")
     with pytest.raises(CheckFailed, match=r"raft\.\* is unknown"):
-        assert_holds([("a", "put", "x", 1, 0, 1)], "consistency.linearizable", "raft.*")
+        assert_holds([("a", "get", "x", None, 0, 1)], "consistency.linearizable", "raft.*")
     with pytest.raises(CheckFailed, match="strict-serializable"):
         assert_linearizable([("a", "txn", None, [("w", "x", 1)], 0, 1)])
 

@@ -5,7 +5,9 @@ Start with the files that all models share:
 1. `history`: the recorded operations, how to describe one, and how to build a witness from a few of them.
 2. `subhistories`: the operations grouped by the object that they act on.
 3. `findings`: what a method reports for each key: it holds, it is violated, or it is undecided.
-4. `doubts`: downgrades a violation to UNKNOWN if missing events could explain it.
+4. `client_check`: what every check shares. `doubts` allows for missing events, `corrected_clocks` for clocks that
+   differ, and `caveats` says what would explain a violation. `initial` guesses initial values, and `examined` says why
+   nothing could have failed.
 5. `session_history`: each client's reads and writes in program order, with the write that each read saw.
 6. `ladder`: which model implies which. `effort`: how long each check is expected to take.
 

@@ -17,7 +17,8 @@ import numpy as np
 from tracekit.base.arrays import isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.consistency.doubts import client_check
+from tracekit.consistency.client_check import client_check
+from tracekit.consistency.examined import why_no_real_time, why_no_response
 from tracekit.consistency.findings import Broken, broken_by
 from tracekit.consistency.history import GIVE_SKEW, either, history_of
 from tracekit.consistency.subhistories import Subhistories, single_key, split_by_key
@@ -49,7 +50,13 @@ def converging(execution: Execution) -> bool:
     return choice is not None and choice.model.name in ("set", "counter")
 
 
-@client_check("consistency.durability", converging, columns=("f", "value"))
+def _why_not(execution: Execution) -> str:
+    if not len(execution.operations):
+        return ""
+    return f"it needs reads that are marked {FINAL} on a set or a counter, or --model set-full or --model total-queue"
+
+
+@client_check("consistency.durability", converging, columns=("f", "value"), why_not=_why_not)
 def durability(execution: Execution, options: Options) -> CheckResult:
     """What was acknowledged is in the last reads."""
     history = execution.derive(history_of)
@@ -63,6 +70,8 @@ def durability(execution: Execution, options: Options) -> CheckResult:
     broken, result = (
         _drains(subhistories) if history.model.name == "bag" else _final_reads(subhistories, execution.trace.get(FINAL))
     )
+    if not broken and not result.reasons and (why_vacuous := _why_vacuous(subhistories)):
+        result = replace(result, reasons=(why_vacuous,))
     budget = Budget(options.budget_s)
     return replace(
         result,
@@ -70,6 +79,17 @@ def durability(execution: Execution, options: Options) -> CheckResult:
         violations_total=len(broken),
         rests_on=(history.choice.text, *result.rests_on),
     )
+
+
+def _why_vacuous(subhistories: Subhistories) -> Statement | None:
+    """The reason if no element could have been lost. A counter's final read can be wrong even without updates."""
+    calls, history = subhistories.calls, subhistories.history
+    names, answered = np.array(calls.functions)[calls.function], calls.answered != UNANSWERED
+    if history.model.name == "counter" or (answered & isin(names, ("add", "enqueue"))).any():
+        return why_no_real_time(history.operations)
+    if np.count_nonzero(answered & (calls.answered != ABSENT)) > 1:
+        return None
+    return why_no_response(history.operations, "no update was acknowledged, so none could have been lost")
 
 
 def _final_reads(subhistories: Subhistories, final: Column | None) -> tuple[list[Broken], CheckResult]:

@@ -48,7 +48,7 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
     "push": ("pushes", "pushed", "onto"),
     "pop": ("pops", "popped", "from"),
     "insert": ("inserts", "inserted", "into"),
-    "poll": ("takes", "seconds_taken", "from"),
+    "poll": ("takes", "took", "from"),
     "peek": ("sees", "saw", "at the head of"),
     "add": ("adds", "added", "to"),
     "remove": ("removes", "removed", "from"),
@@ -61,8 +61,6 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
 
 GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
 """What to try when nothing bounds the difference between the clients' clocks."""
-
-NO_RESPONSE = Statement(Why.NOTHING_EXAMINED, "no operation was answered, so nothing says what the system did")
 
 DESCRIBED_BY_RESULT = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
 """Calls that are described by their result. All others are described by their argument."""
@@ -116,6 +114,11 @@ class History:
         return self.choice.model if self.choice else MODELS["kv"]
 
     @property
+    def choice_or_default(self) -> Choice:
+        """The chosen model, or else that of registers."""
+        return self.choice or parse_model("kv")
+
+    @property
     def only_read(self) -> bool:
         """Whether the history has only reads and the user named no model."""
         named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
@@ -124,7 +127,7 @@ class History:
     @cached_property
     def actions(self) -> Actions:
         """What each operation does under the model."""
-        return actions_of(self.operations, self.choice or parse_model("kv"))
+        return actions_of(self.operations, self.choice_or_default)
 
     @cached_property
     def keys(self) -> tuple[NDArray[np.int64], list[str | int | None]]:
@@ -188,7 +191,7 @@ class History:
         f, place, outcome = self.call(operation), self.object_name(operation), self.operations.outcome[operation]
         if f == "cas" and self.model.make is None:
             old, new = self._pair(operation)
-            if outcome == Outcome.FAIL:
+            if outcome == Outcome.FAIL or self.answer(operation) in ("false", "0"):
                 return f"{'did' if past else 'does'} not find {old} in {place}"
             return f"{'replaced' if past else 'replaces'} {old} by {new} in {place}"
         if f in VERBS:
@@ -199,7 +202,9 @@ class History:
             verb = ("found" if past else "finds") if self.answer(operation) == "true" else None
             return f"{verb or ('did not find' if past else 'does not find')} {self.given(operation)} in {place}"
         argument = "" if self.given(operation) == "nil" else self.given(operation)
-        answer = f", answered {self.answer(operation)}" if self.answer(operation) not in ("nil", argument) else ""
+        repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
+        silent = repeated or self.answer(operation) == "nil"
+        answer = "" if silent else f" and {'got' if past else 'gets'} {self.answer(operation)}"
         return f"{'called' if past else 'calls'} {f}({argument}) on {place}{answer}"
 
     def brief(self, operation: Operation) -> str:
@@ -229,7 +234,10 @@ class History:
         assert invoked is not None and returned is not None, "values were read"
         same = invoked.present & (invoked.values == returned.values[read]) & (key == key[read])
         writes = np.flatnonzero(same & returned.present[read])
-        failed = writes[operations.outcome[writes] == Outcome.FAIL]
+        # A failed write that began after the read had ended cannot be what the read saw.
+        refused = operations.outcome[writes] == Outcome.FAIL
+        in_time = self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
+        failed, writes = writes[refused & in_time], writes[~refused]
         others, ties, name = [*failed[:1], *writes][:1], list[Tie](), "unwritten-value"
         if len(failed):
             text = f"although {self.name(failed[0])} had been answered as failed"
@@ -309,6 +317,12 @@ def history_of(execution: Execution) -> History:
             raise
         why = f"the run declares the model {declared}: {error.summary}"
         return History(execution, None, Statement(Why.UNSUPPORTED, why))
+
+
+def from_several_logs(execution: Execution) -> bool:
+    """Whether the operations were read from more than one file."""
+    source = execution.trace.get("source")
+    return source is not None and len(np.unique(source.values[execution.operations.row])) > 1
 
 
 def transactional(execution: Execution) -> bool:

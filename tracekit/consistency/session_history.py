@@ -9,23 +9,19 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why, code_of
-from tracekit.base.words import count
-from tracekit.consistency.doubts import client_check, doubts_of
-from tracekit.consistency.history import NO_RESPONSE, History, Tie, history_of
+from tracekit.base.statements import Statement, Why, code_of
+from tracekit.base.words import count, listed
+from tracekit.consistency.client_check import client_check
+from tracekit.consistency.examined import nothing_examined, why_no_response
+from tracekit.consistency.history import History, Tie, history_of, transactional
+from tracekit.consistency.initial import FirstReads, assumed_empty, empty_or_first_read, first_reads
 from tracekit.consistency.linearizability.readings import ONLY_READS
-from tracekit.consistency.subhistories import (
-    Subhistories,
-    assume_initial_values,
-    first_update_times,
-    infer_initial_values,
-    initial_value_unknown,
-    split_by_key,
-)
+from tracekit.consistency.subhistories import Subhistories, first_update_times, split_by_key
 from tracekit.execution import Execution, Options
-from tracekit.history.models import ANY, choose
+from tracekit.history.models import ABSENT, choose
+from tracekit.history.models.choice import recorded_functions
 from tracekit.history.operations import Outcome
 from tracekit.history.sessions import (
     AMBIGUOUS,
@@ -37,6 +33,7 @@ from tracekit.history.sessions import (
     sessions_of,
 )
 from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
@@ -58,12 +55,31 @@ def applies(execution: Execution) -> bool:
     if f is None or f.texts is None or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any():
         return False
     texts = set(f.texts.to_pylist())
-    if not texts & READS or not (texts & {"write", "put", "cas"} or texts <= READS):
+    if not texts & READS or not (texts & {"write", "put", "cas", "setnx"} or texts <= READS):
         return False
     if execution.model_name is not None:
         return execution.model_name in MEMORIES
     choice = choose(execution.operations, None, None)
     return choice is None or choice.model.name in MEMORIES
+
+
+def why_not(execution: Execution) -> str:
+    """Why a check of sessions does not apply to a run that has operations."""
+    if not len(execution.operations) or transactional(execution):
+        return ""
+    if applies(execution):
+        return _why_no_order(execution.derive(session_history))
+    called, model = sorted(recorded_functions(execution.operations)), execution.derive(history_of).model.name
+    if model not in MEMORIES:
+        return f"it judges reads and writes of registers, but the model of this run is {model}"
+    return f"it needs both reads and writes, but the clients called only {listed(called[:6])}" if called else ""
+
+
+def _why_no_order(history: SessionHistory) -> str:
+    if not len(overlapping := history.sessions.overlapping):
+        return ""
+    first = history.event(overlapping[0])
+    return f"{count(len(overlapping), 'operation')} began while the same client had another one open (first: {first})"
 
 
 @immutable
@@ -74,15 +90,17 @@ class SessionHistory(History):
     ----------
     ambiguity: set if some reads could have seen several writes.
     unjudged: set if some operations are neither reads nor writes.
-    beginning: set if the initial values of the keys are unknown.
-    assumes: the initial values that were inferred from the first reads.
+    beginning: set if nothing says where the values that were read come from.
+    assumes: the guess about the initial values.
+    first: the reads that speak against an empty start, if there may be any.
     """
 
     sessions: Sessions
     ambiguity: Statement | None
     unjudged: Statement | None
     beginning: Statement | None
-    assumes: tuple[Statement, ...]
+    assumes: tuple[Guess, ...]
+    first: FirstReads | None
 
     def tied(self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any]) -> Violation:
         """Builds a violation from the edges between its operations. The read that completed last is the culprit."""
@@ -110,46 +128,42 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     unread: see `sessions_of`. Raises what `history_of` raises.
     """
     history, trace, operations = execution.derive(history_of), execution.trace, execution.operations
-    choice, subhistories, late = history.choice, split_by_key(history), execution.derive(doubts_of).began_late
-    sessions = sessions_of(trace, operations, subhistories.actions, subhistories.initial, late, unread)
-    assumes, why = tuple[Statement, ...](), None
-    if not late and (choice is None or choice.initial is None) and _may_be_initial(subhistories, sessions):
-        initial = infer_initial_values(subhistories)
-        initial = np.where(initial == ANY, subhistories.initial, initial)
-        if keys := np.flatnonzero(initial != subhistories.initial).tolist():
-            statement = assume_initial_values(subhistories, initial, keys)
-            assumes, why = ((statement,), None) if statement.code is Assumed.INITIAL_VALUE else ((), statement)
-            sessions = sessions_of(trace, operations, subhistories.actions, initial, late, unread)
+    choice, subhistories = history.choice, split_by_key(history)
+    initial, assumes, why, first = subhistories.initial, assumed_empty(history.choice_or_default), None, None
+    sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
+    if history.choice_or_default.initial is None and _may_be_initial(subhistories, sessions):
+        # Sessions are often listed one after another, so the order of the lines says nothing about them.
+        first = first_reads(subhistories, by_clock=operations.real_time.column is not None)
+        if (unwritten := (first.values != ABSENT) & ~first.written).any():
+            initial, assumes = np.where(unwritten, first.values, ABSENT), (first.guess(unwritten),)
+            sessions = sessions_of(trace, operations, subhistories.actions, initial, unread=unread)
         if (sessions.source == UNWRITTEN).any() and history.only_read:
             why, sessions = ONLY_READS, sessions_of(trace, operations, subhistories.actions, initial, began_late=True)
     unjudged = None
     if len(sessions.unclear):
-        first, many = history.event(sessions.unclear[0]), len(sessions.unclear)
+        event, many = history.event(sessions.unclear[0]), len(sessions.unclear)
         where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
         unjudged = Statement(
             Why.UNSUPPORTED,
             f"{count(many, 'operation')} {'are' if many > 1 else 'is'} neither reads nor writes, or "
-            f"cannot be told apart (first: {first}): reads of {where} are not judged",
+            f"cannot be told apart (first: {event}): reads of {where} are not judged",
         )
     ambiguity = _ambiguity(history, sessions)
-    return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes)
+    return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first)
 
 
-def first_reads(history: SessionHistory) -> Int64:
-    """Reads that may have seen an undeclared initial value, although some write has the same value."""
-    if history.choice is not None and history.choice.initial is not None:
+def _reads_of_initial_values(history: SessionHistory) -> Int64:
+    """The reads that may have seen an undeclared initial value, although the run writes that value too."""
+    first, sessions = history.first, history.sessions
+    if first is None or not first.written.any():
         return np.empty(0, np.int64)
-    subhistories, sessions = split_by_key(history), history.sessions
-    early = history.operations.start[sessions.operation] <= first_update_times(subhistories)[sessions.key]
-    reads = np.flatnonzero(early & (sessions.source >= 0) & (infer_initial_values(subhistories) == ANY)[sessions.key])
-    # A client that has written a key cannot read its initial value afterwards.
-    pairs, writes = (
-        sessions.session.astype(np.int64) * len(sessions.names) + sessions.key,
-        np.flatnonzero(sessions.write),
-    )
-    own, first = factorize(pairs)[1], np.full(len(sessions), len(sessions))
-    first[own[writes[::-1]]] = writes[::-1]
-    operations: Int64 = sessions.operation[reads[reads < first[own[reads]]]].astype(np.int64)
+    initial = ~sessions.write & first.written[sessions.key] & (sessions.value == first.values[sessions.key])
+    # A client that has written a key, or seen another value, does not go back to its initial value.
+    own = factorize(sessions.session.astype(np.int64) * len(sessions.names) + sessions.key)[1]
+    moved_on, others = np.full(len(sessions), len(sessions)), np.flatnonzero(~initial)
+    moved_on[own[others[::-1]]] = others[::-1]
+    reads = np.flatnonzero(initial)
+    operations: Int64 = sessions.operation[reads[reads < moved_on[own[reads]]]].astype(np.int64)
     return operations
 
 
@@ -192,6 +206,7 @@ class SessionFindings:
     violations: the first few, root causes first. Each is built only if it is shown.
     total: the number of all violations.
     reasons, tried, method, certificate, facts, remark, rests_on: see `CheckResult`.
+    vacuous: why nothing in the history could have broken the rule, if that is so.
     """
 
     violations: Sequence[Callable[[], Violation]] = ()
@@ -203,6 +218,7 @@ class SessionFindings:
     facts: Mapping[str, Any] = field(default_factory=dict)
     remark: str = ""
     rests_on: tuple[Statement, ...] = ()
+    vacuous: str = ""
 
 
 def result_of(history: SessionHistory, findings: SessionFindings, method: str, repeated: bool = False) -> CheckResult:
@@ -219,10 +235,12 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
     ]
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
-    if not answered and len(history.operations):
-        reasons.append(NO_RESPONSE)
-    elif not reads and not reasons:
-        reasons.append(Statement(Why.NOTHING_EXAMINED, "no read was answered, so nothing says what the clients saw"))
+    if not reads and not reasons:
+        reasons.append(why_no_response(history.operations, "no read succeeded, so nothing says what the clients saw"))
+    elif findings.vacuous and not reasons and not total:
+        reasons.append(nothing_examined(findings.vacuous))
+    # A violation that remains with the most lenient initial values needs no comparison with others.
+    assumes = [guess.with_alternatives(()) if total else guess for guess in history.assumes]
     counts = {"sessions": sessions.count, "reads": reads, "writes": int(sessions.write.sum())}
     return CheckResult(
         examined=counts if answered and reads else {},
@@ -233,7 +251,7 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
         method=findings.method or method,
         certificate=None if reasons or total else findings.certificate,
         facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **findings.facts},
-        rests_on=(*((history.choice.text,) if history.choice else ()), *history.assumes, *findings.rests_on),
+        rests_on=(*((history.choice.text,) if history.choice else ()), *assumes, *findings.rests_on),
         remark=findings.remark,
     )
 
@@ -253,9 +271,7 @@ def session_check(
         @wraps(judge)
         def check(execution: Execution, options: Options) -> CheckResult:
             history = execution.derive(session_history)
-            if len(overlapping := history.sessions.overlapping):
-                first = history.event(overlapping[0])
-                why = f"{len(overlapping)} operations began while their client had another one open (first: {first})"
+            if why := _why_no_order(history):
                 remark = f"{why}: sessions have no order"
                 return CheckResult(applicable=False, remark=remark, facts={"overlapping": why})
             if history.ambiguity and not history.unjudged:
@@ -266,21 +282,32 @@ def session_check(
                 if guess.verdict is Verdict.HOLDS:
                     return _add_guess(guess, history, other)
             result = result_of(history, judge(history, options), method, repeated)
-            if result.violations_total and len(early := first_reads(history)):
+            if result.violations_total and len(early := _reads_of_initial_values(history)):
                 # A violation that remains without these reads does not depend on the initial values.
-                again = execution.assuming(session_history, partial(session_history, unread=early))
-                other = again.derive(session_history)
-                result = result_of(other, judge(other, options), method, repeated)
-                if not result.violations_total:
-                    subhistories, keys = split_by_key(history), unique(history.keys[0][early]).tolist()
-                    reasons = (*result.reasons, initial_value_unknown(subhistories, keys))
-                    result = replace(result, reasons=reasons, certificate=None)
+                other = _without_reads(execution, early)
+                certain = result_of(other, judge(other, options), method, repeated)
+                result = certain if certain.violations_total else _doubt_empty_start(result, history)
             undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.AMBIGUOUS]
             return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
 
-        return client_check(name, applies, columns=("f", "value"), measured=True, **more)(check)
+        return client_check(name, applies, columns=("f", "value"), measured=True, why_not=why_not, **more)(check)
 
     return register
+
+
+def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
+    """The sessions without some reads, in a copy of the execution that derives everything else from them."""
+    history = session_history(execution, unread)
+    return execution.assuming(session_history, lambda copy: replace(history, execution=copy)).derive(session_history)
+
+
+def _doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
+    """Adds the other reading to a violation that is gone if some keys began with the values that were read first."""
+    assert history.first is not None, "some value was read first"
+    subhistories, keys = history.first.subhistories, np.flatnonzero(history.first.written).tolist()
+    values = [subhistories.actions.values.text(int(history.first.values[key])) for key in keys]
+    guess = empty_or_first_read(history.choice_or_default, subhistories.listed(keys), values)
+    return replace(result, rests_on=(*(one for one in result.rests_on if one != guess), guess))
 
 
 def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:

@@ -6,7 +6,7 @@ Linearizability is local: a history is linearizable if every subhistory is (Herl
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
 
@@ -14,7 +14,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import listed
 from tracekit.consistency.history import History
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions, Calls
@@ -84,11 +83,13 @@ def split_by_key(history: History) -> Subhistories:
     )
 
 
-def infer_initial_values(subhistories: Subhistories) -> Int64:
+def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> Int64:
     """Shape (keys,): the value that each register must have held at first, because it was read before any write of it.
 
     The code is `ANY` if every value that was read may have been written earlier. If several values qualify, the first
-    one read wins. The value of a failed write never qualifies. O(n log n).
+    one read wins. A value does not qualify if a failed write may have leaked it. O(n log n).
+
+    by_clock: whether times show that a read came before another client's write.
     """
     a, key, operations = subhistories.actions, subhistories.key, subhistories.history.operations
     size, skew = len(a.values) + 1, subhistories.history.skew
@@ -106,7 +107,7 @@ def infer_initial_values(subhistories: Subhistories) -> Int64:
         later = (operations.process[one] == operations.process[other]) & (
             operations.completion[one] < operations.row[other]
         )
-        if skew is not None:
+        if skew is not None and by_clock:
             later |= a.end[reads] + skew < a.start[write]
         unwritten = pairs[place] != key[reads] * size + value
         unseen, never = unseen & (later | unwritten), never & unwritten
@@ -122,13 +123,22 @@ def infer_initial_values(subhistories: Subhistories) -> Int64:
 
 
 def expect_failed_writes(subhistories: Subhistories) -> Bool:
-    """Shape (k,): operations that expect a value which a failed write tried to store in their register."""
-    a, operations, size = subhistories.actions, subhistories.history.operations, len(subhistories.actions.values) + 1
+    """Shape (k,): operations that expect a value which a failed write had begun to store in their register."""
+    a, history, size = subhistories.actions, subhistories.history, len(subhistories.actions.values) + 1
     assert a.given is not None, "registers are guarded assignments"
-    failed = operations.outcome == Outcome.FAIL
-    pairs = subhistories.history.keys[0][failed] * size + a.given[failed]
-    expects_failed_write: Bool = (a.equals != ABSENT) & isin(subhistories.key * size + a.equals, pairs)
-    return expects_failed_write
+    failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (a.given > ABSENT))
+    if not len(failed):
+        return np.zeros(len(a.equals), np.bool_)
+    failed = failed[order_by(history.operations.start[failed])]
+    pairs, first = np.unique(history.keys[0][failed] * size + a.given[failed], return_index=True)
+    wanted = subhistories.key * size + a.equals
+    place = np.minimum(np.searchsorted(pairs, wanted), len(pairs) - 1)
+    expects: Bool = (a.equals > ABSENT) & (pairs[place] == wanted)
+    if history.skew is None:
+        return expects
+    return expects & (
+        history.operations.start[failed[first[place]]] <= np.minimum(a.end, NEVER - history.skew) + history.skew
+    )
 
 
 def first_update_times(subhistories: Subhistories) -> Int64:
@@ -136,29 +146,6 @@ def first_update_times(subhistories: Subhistories) -> Int64:
     ended, change = np.full(len(subhistories), NEVER), subhistories.actions.effect != ANY
     np.minimum.at(ended, subhistories.key[change], subhistories.actions.end[change])
     return ended
-
-
-def assume_initial_values(subhistories: Subhistories, initial: Int64, keys: Sequence[int]) -> Statement:
-    """The assumption about the initial value of some keys, if the first reads of all keys agree on one.
-
-    Otherwise it returns the reason why the initial values are unknown; the code tells which it is.
-    initial: shape (keys,), from `infer_initial_values`.
-    """
-    a, key, name = subhistories.actions, subhistories.key, subhistories.history.model.name
-    if a.calls is None and len(values := unique(initial[keys])) == 1 and values[0] != ABSENT:
-        first = (a.equals == initial[key]) & (a.start <= first_update_times(subhistories)[key])
-        if isin(keys, key[first]).all() and not ((a.equals == ABSENT) & ~isin(key, keys)).any():
-            value = a.values.text(int(values[0]))
-            text = f"initial value: {value} (as first read; --model {name}:initial=VALUE says another)"
-            return Statement(Assumed.INITIAL_VALUE, text)
-    return initial_value_unknown(subhistories, keys)
-
-
-def initial_value_unknown(subhistories: Subhistories, keys: Sequence[int]) -> Statement:
-    """The reason for UNKNOWN when the verdict depends on the initial values of some keys."""
-    name = subhistories.history.model.name
-    why = f"nothing says how {subhistories.listed(keys)} began, and what was read first may have been there"
-    return Statement(Why.UNDECLARED, f"{why}: say it with --model {name}:initial=VALUE, or initial=any")
 
 
 def without_unobserved(subhistories: Subhistories) -> Subhistories:
@@ -181,7 +168,7 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
 
 
 def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
-    """Drops every expectation of a value that no recorded operation wrote. Use it if the recording started late."""
+    """Drops every expectation of a value that no recorded operation wrote. Use it on a part of a history."""
     a, key = subhistories.actions, subhistories.key
     size = max(len(a.values), 1)
     written = unique((key * size + a.effect)[a.effect >= 0])

@@ -82,8 +82,6 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
     _require(_among(outcome, get_args(Outcome)), "the outcome is not ok, fail or info")
     start, end, ended = _times(columns["start"], columns["end"])
     argument, answer = _values(f, _texts(columns["value"], json_text), _texts(columns["answer"], json_text))
-    refused = _among(f, ["cas"]) & _among(answer, ["false"]) & _among(outcome, ["ok"]) & ended
-    outcome = pc.if_else(refused, "fail", outcome)
 
     # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation comes first.
     rank = inverse_permutation(order_by(start, ~ended, end))
@@ -113,7 +111,7 @@ def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, p
     """Splits values into arguments and results. If a call's name does not say which one its value is, it is both."""
     apart = _among(f, f.filter(answer.is_valid()).unique().to_pylist())
     reads, nothing = _among(f, READS), pa.scalar(None, pa.string())
-    only_argument = (apart & ~reads) | _among(f, [*WRITES, "add", "remove", "contains"])
+    only_argument = (apart & ~reads) | _among(f, [*WRITES, "add", "remove", "contains", "setnx"])
     argument = pc.if_else(reads & ~apart, nothing, value)
     return argument, pc.if_else(only_argument, answer, pc.coalesce(answer, value))
 

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, difference, factorize, order_by, unique
+from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
@@ -22,6 +22,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import Basis, compare_clocks
 from tracekit.order.skew import Skew
 from tracekit.trace.columns import Column
+from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
@@ -30,6 +31,9 @@ BEGINNING = -(2**63) + 1
 
 NEVER = 2**63 - 1
 """The end of an operation that never completes."""
+
+MISMATCH = "completion that does not match its invocation"
+"""The problem of a completion with another f or key."""
 
 
 class Outcome(IntEnum):
@@ -72,6 +76,10 @@ class TimeSource:
     @property
     def text(self) -> Statement:
         """The assumption that results list."""
+        if self.column is None:
+            return Guess(Assumed.REAL_TIME, "real time: file order", "assumed: one recorder", "record time_ns or index")
+        if self.assumed:
+            return Guess(Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION")
         return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
 
 
@@ -148,7 +156,8 @@ def operations_of(
     """Pairs invocations with completions, by process and `op` if that is recorded, else by program order. O(n log n).
 
     In program order, a completion belongs to the invocation right before it. If a process invokes again while an
-    operation is open, it is unclear which one completes next, so its operations are doubtful from there on.
+    operation is open, it is unclear which one completes next, so its operations are doubtful from there on, unless the
+    rows show that a completion is missing. A completion with another f or key makes itself and its invocation doubtful.
 
     program, order: the trace's program order and happens-before, if the caller caches them.
     skew_ns: the caller's bound on how far the clients' clocks differ.
@@ -164,13 +173,21 @@ def operations_of(
     problems: dict[str, Problem] = {}
     duplicate = ~is_invoke & ~answers & with_op & ~start_of_group
     again = is_invoke & previous_invoke
-    _note(problems, "second completion of one operation", ordered[duplicate])
+    unfit = ~is_invoke & previous_invoke & ~answers
+    if (again | unfit).any():
+        after_gap = np.diff(trace.seq[ordered] - program.index[ordered], prepend=0) > 0
+        lost = _follow_lost_completions(trace, ordered, start_of_group, again & ~with_op, answers, after_gap)
+        _note(problems, "invocation without completion", ordered[np.flatnonzero(lost) - 1])
+        again, unfit = again & ~lost, unfit & (with_op | ~after_gap)
+    _note(problems, MISMATCH, ordered[unfit])
+    _note(problems, "second completion of one operation", ordered[duplicate & ~previous_invoke])
     _note(problems, "second invocation of one operation", ordered[again & with_op])
     first_answers = with_op & start_of_group & ~is_invoke
     first_answers[:-1] &= ~start_of_group[1:]
     first_answers[-1:] = False
     _note(problems, "completion before the invocation of its operation", ordered[first_answers])
-    _note(problems, "completion without invocation", ordered[~is_invoke & ~answers & ~duplicate & ~first_answers])
+    headless = ~is_invoke & ~answers & ~duplicate & ~first_answers & ~unfit
+    _note(problems, "completion without invocation", ordered[headless])
     _note(problems, "invocation while an operation of the process is open", ordered[again & ~with_op])
     begins = is_invoke | (~answers & ~duplicate)
     places = np.flatnonzero(begins)
@@ -178,7 +195,8 @@ def operations_of(
     invoked, answered = is_invoke[places], np.append(answers[1:], False)[places]
     invoke = np.where(invoked, ordered[places], -1)
     completion = np.where(invoked & ~answered, -1, ordered[places + answered])
-    doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)[places]
+    doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)
+    doubtful = (doubtful | unfit | np.append(unfit[1:], False)[: len(unfit)])[places]
     order = order or partial(_happens_before, trace, program)
     times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
     return _operations(trace, invoke, completion, doubtful, problems, times)
@@ -208,15 +226,31 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
     return rows, first, with_op
 
 
-def _same_call(trace: Trace, ordered: Int64) -> Bool:
-    """Whether each row has the same f and key as the previous row. A missing field matches anything."""
+def _same_call(trace: Trace, ordered: Int64, distance: int = 1, fields: tuple[str, ...] = ("f", "key")) -> Bool:
+    """Whether each row agrees in some fields with the row `distance` before it. A missing field matches anything."""
     same = np.ones(len(ordered), np.bool_)
-    for name in ("f", "key"):
+    for name in fields:
         column = trace.get(name)
-        if column is not None and len(ordered):
+        if column is not None and len(ordered) > distance:
             values, present = column.values[ordered], column.has(ordered)
-            same[1:] &= (values[1:] == values[:-1]) | ~present[1:] | ~present[:-1]
+            same[distance:] &= (values[distance:] == values[:-distance]) | ~present[distance:] | ~present[:-distance]
     return same
+
+
+def _follow_lost_completions(
+    trace: Trace, ordered: Int64, first: Bool, again: Bool, answers: Bool, after_gap: Bool
+) -> Bool:
+    """Which of the invocations `again` follow a call whose completion is missing, and so do not overlap it.
+
+    That takes a process that never completes two calls in a row, and a gap in `seq` before the invocation or a
+    completion after it that fits only this invocation.
+    """
+    group, completes = np.cumsum(first) - 1, trace.kind[ordered] != Kind.INVOKE
+    concurrent = group[1:][completes[1:] & completes[:-1] & ~first[1:] & ~after_gap[1:]]
+    other_value = ~_same_call(trace, ordered, 2, ("value",)) & _same_call(trace, ordered, 1, ("value",))
+    fits_only_last = answers & (~_same_call(trace, ordered, 2) | other_value)
+    lost: Bool = again & ~isin(group, concurrent) & (after_gap | np.append(fits_only_last[1:], False))
+    return lost
 
 
 def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
@@ -295,13 +329,13 @@ def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
 def overlapping(trace: Trace, operations: Operations) -> Bool:
     """Shape (m,): the operations that were invoked while an earlier one of their process was open. O(m log m).
 
-    Such a session has no order. That does not matter for linearizability.
+    Such a session has no order. That does not matter for linearizability. A call without a completion overlaps nothing:
+    its client went on without a response, as it does after `info`.
     """
     process, completion = operations.process, operations.completion
     n = len(process)
-    never = np.iinfo(np.int64).max
     begun = trace.seq[operations.row]  # A completion stands in for a missing invocation.
-    answered = np.where(completion >= 0, trace.seq[completion], never)
+    answered = np.where(completion >= 0, trace.seq[completion], begun)
     order = order_by(process, begun) if n else np.empty(0, np.int64)
     p, b, a = process[order], begun[order], answered[order]
     overlaps = np.zeros(n, np.bool_)

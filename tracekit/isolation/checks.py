@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Set
 from dataclasses import replace
 
-from tracekit.base.statements import Statement, Why
-from tracekit.consistency.doubts import client_check
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.consistency.client_check import client_check
 from tracekit.consistency.history import GIVE_SKEW, history_of, transactional
 from tracekit.consistency.ladder import FAMILIES, in_turn
 from tracekit.execution import Execution, Options
@@ -14,6 +14,7 @@ from tracekit.isolation.levels import LEVELS, Level
 from tracekit.registry import checks
 from tracekit.results import CheckResult
 from tracekit.rules.check import Check
+from tracekit.trace.guesses import Guess
 
 
 def without_real_time(execution: Execution) -> Statement | None:
@@ -54,13 +55,26 @@ def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
     return {name: replace(checks()[name], run=lambda execution, options: advice)}
 
 
+def _why_not(execution: Execution) -> str:
+    if not len(execution.operations):
+        return ""
+    model = execution.derive(history_of).model.name
+    return f"it judges transactions, or reads and writes of registers, but the model of this run is {model}"
+
+
+def default_level(check: str) -> Guess:
+    """The assumption that a history of transactions is meant to have this level, because nobody named one."""
+    level = check.removeprefix("isolation.")
+    return Guess(Assumed.MODEL, f"isolation level: {level}", "the default", f"--expect {level}")
+
+
 def _register(level: Level) -> None:
     def by_default(execution: Execution) -> bool:
         # Clocks that turn out to be wrong must not lower the bar: the run would pass without anybody noticing.
         timed = without_real_time(execution) is None or execution.operations.real_time.refuted
         return level.name == ("strict-serializable" if timed else "serializable")
 
-    @client_check(f"isolation.{level.name}", transactional, measured=True, declared=by_default)
+    @client_check(f"isolation.{level.name}", transactional, measured=True, declared=by_default, why_not=_why_not)
     def check(execution: Execution, options: Options) -> CheckResult:
         from tracekit.isolation.verdicts import judge
 

@@ -6,12 +6,14 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement
+from tracekit.consistency.doubts import doubts_of
+from tracekit.consistency.history import history_of
+from tracekit.consistency.initial import assumed_empty, doubtful, inferred
+from tracekit.history.models import Choice, parse_model
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import at_or, lookup
 from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
-
-ADVICE = "--model rw-register:initial=VALUE or initial=any says how the store began"
 
 
 @immutable
@@ -22,20 +24,19 @@ class Initial:
     ----------
     values: the value of each key.
     assumes: the assumptions that this adds to verdicts.
-    known: whether the user or any read says how the store began. If not, it is assumed empty.
     in_doubt: whether the first values read could just as well come from unrecorded writes.
     """
 
     values: Int64
     assumes: tuple[Statement, ...] = ()
-    known: bool = True
     in_doubt: bool = False
 
 
 def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initial:
     """Infers the initial values. O(n log n).
 
-    Reading a value before anybody wrote it is not a violation, but only one such value for all keys is credible.
+    It follows the rules of `tracekit.consistency.initial`: only one value for all keys, which the run never writes, is
+    inferred. Other values that were read first are a guess whose alternative is an empty store.
 
     steps: the steps on registers. elements: the keys among them that represent elements of sets.
     """
@@ -45,20 +46,30 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
         return Initial(values)
     reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
     reads = reads[order_by(txns.end[reads.txn])]
-    first = _first_reads(txns, reads, steps[steps.f == F.WRITE])
+    writes = steps[steps.f == F.WRITE]
+    first, choice = _first_reads(txns, reads, writes), _choice(txns)
     seen = unique(first.value)
     if (seen == NIL).all():
-        return Initial(values, known=len(seen) > 0)
-    if len(seen) > 1 and not txns.any_initial:
-        why = f"with a read of a value that nobody had written; {ADVICE}"
-        txns.skip(first.txn[first.value != NIL], why, Why.UNDECLARED)
+        return Initial(values, () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice))
     if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # A scan may have seen that a key was absent.
         earliest = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
-    what = f"value: {txns.values.text(seen[0])}, which was" if len(seen) == 1 else "values: those that were"
-    assumption = Statement(Assumed.INITIAL_VALUE, f"initial {what} read first (assumed)")
+    value = txns.values.text(seen[0]) if len(seen) == 1 else None
+    written = bool(isin(seen[seen != NIL], writes.value[~txns.failed[writes.txn]]).any())
+    if txns.any_initial:
+        assumption = Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
+    elif value is None or written or txns.execution.derive(doubts_of).missing:
+        assumption = doubtful(choice, "the store", value, written)
+    else:
+        assumption = inferred(choice, value)
     return Initial(values, (assumption,), in_doubt=len(seen) > 1 or len(first) == 1)
+
+
+def _choice(txns: Transactions) -> Choice:
+    """The model whose option ``initial`` declares how the store began."""
+    choice = txns.execution.derive(history_of).choice
+    return choice if choice is not None and choice.model.empty else parse_model("rw-register")
 
 
 def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> MicroOps:
@@ -79,7 +90,10 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
 
 
 def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
-    """For each read, the earliest start of a transaction that wrote its value to its key, or `NEVER`."""
+    """For each read, the earliest start of a transaction that wrote its value to its key, or `NEVER`.
+
+    A failed transaction counts only if it began before the read had ended.
+    """
     began = txns.start
     if txns.any_initial:  # A guess does no harm here, so without invocations the completion times will do.
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
@@ -89,7 +103,12 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
         # Writing back what was read does not introduce the value.
         writes = writes[np.delete(np.arange(len(writes)), restored)]
     writes = writes[order_by(began[writes.txn])]
-    return at_or(began[writes.txn], lookup(txns.pairs(writes), txns.pairs(reads))[0], NEVER)
+
+    def earliest(some: MicroOps) -> Int64:
+        return at_or(began[some.txn], lookup(txns.pairs(some), txns.pairs(reads))[0], NEVER)
+
+    lasting, failed = (earliest(writes[txns.failed[writes.txn] == side]) for side in (False, True))
+    return np.where(failed <= txns.committed_by[reads.txn], np.minimum(lasting, failed), lasting)
 
 
 def before_changes(txns: Transactions, reads: MicroOps, changes: MicroOps) -> Bool:

@@ -20,6 +20,7 @@ from tracekit.base.words import count
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.canonical import canonical, json_text
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS, are_exceptions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
 from tracekit.rules.facts import Facts, expand_ranges
 from tracekit.trace.columns import Column, ListColumn, numbers_of
@@ -130,6 +131,7 @@ class Transactions:
         txn, members = expand_ranges(offsets[self.row], offsets[self.row + 1])
         self._read_steps(items, txn, members, np.flatnonzero(~listed))
         self._note_unreadable(listed)
+        self._note_mismatches(offsets, items, present)
         declared = choice.initial if choice else None
         self.any_initial, self.nil_is_unknown = declared == "any", bool(choice and choice.nil_any)
         self.declared_initial = (
@@ -152,10 +154,8 @@ class Transactions:
         trace, operations = self.execution.trace, self.execution.operations
         self._name, self.names = _encode((items.get("f"), members), (operations.f, plain))
         key, self.keys = _encode((_unquote(items.get("key")), members), (_unquote(operations.key), plain))
-        meanings = [
-            MICRO_OPERATIONS.get(name.lower().lstrip(":"), "unknown") for name in self.names.recorded.to_pylist()
-        ]
-        f = np.array([*(F[meaning.upper()] for meaning in meanings), F.UNKNOWN])[self._name]
+        f = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN])[self._name]
+        self._listed_steps = len(txn)
         if "value" not in items:  # The field has another name, so every read and write would appear to be of nil.
             f[: len(txn)] = F.UNKNOWN
         if not len(txn) and not len(self.keys):
@@ -166,6 +166,11 @@ class Transactions:
         by_answer = isin(f[len(txn) :], (F.READ, F.SCAN)) | ((f[len(txn) :] == F.WRITE) & (argument == NIL))
         refused = ~by_answer & (answer != argument) & self.values.matching("^false$")[answer]
         f[len(txn) :][refused] = F.UNKNOWN
+        if (stores := self.ok[plain] & isin(f[len(txn) :], (F.WRITE, F.APPEND)) & ~by_answer).any():
+            acknowledges = np.append(numbers_of(pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))), True)
+            another = stores & (answer != argument) & ~acknowledges[answer]
+            if are_exceptions(another, stores & (answer == argument)):
+                self.skip(plain[another], "whose response names another value than was written", Why.CONTRADICTORY)
         value = np.append(value, np.where(by_answer, answer, argument))
         self.steps = MicroOps(np.arange(len(f)), np.append(txn, plain), f, key, value)
         self.version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
@@ -188,6 +193,40 @@ class Transactions:
         self.skip(np.flatnonzero(self.ok & ~self.answered), "without a record of what was read", Why.FIELD_MISSING)
         doubtful = self.execution.operations.doubtful
         self.skip(np.flatnonzero(doubtful), "whose invocation and completion do not fit together", Why.CONTRADICTORY)
+
+    def _note_mismatches(self, offsets: Int64, items: Mapping[str, Column], present: Bool) -> None:
+        """Notes the committed transactions whose response lists other steps than their invocation. O(steps).
+
+        A response may list more steps, because an interactive transaction does not know them all in advance.
+        """
+        operations = self.execution.operations
+        both = np.flatnonzero(self.ok & (operations.invoke >= 0) & present[operations.invoke] & present[self.row])
+        asked, reported = operations.invoke[both], self.row[both]
+        surplus = np.diff(offsets)[reported] - np.diff(offsets)[asked]
+        of, step = expand_ranges(offsets[asked], np.where(surplus == 0, offsets[asked + 1], offsets[asked]))
+        shift = (offsets[reported] - offsets[asked])[of]
+        f = self.steps.f[np.searchsorted(self.steps.txn[: self._listed_steps], both)[of] + step - offsets[asked][of]]
+        differs = np.zeros(len(step), np.bool_)
+        for name in ("f", "key", "value"):
+            if (column := items.get(name)) is not None:
+                compared = column.present[step] & (column.values[step] != column.values[step + shift])
+                if name == "value":  # Only reads and increments learn their value from the response.
+                    compared &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))
+                places = np.flatnonzero(compared)
+                differs[places] |= self._differ(name, column, step[places], (step + shift)[places])
+        why = "whose response lists other steps than the invocation"
+        self.skip(np.append(both[of[differs]], both[surplus < 0]), why, Why.CONTRADICTORY)
+
+    @staticmethod
+    def _differ(name: str, column: Column, first: Int64, second: Int64) -> Bool:
+        """Whether a field of some steps still differs from that of others once its spelling is ignored."""
+        codes, texts = _encode(
+            (_unquote(column) if name == "key" else column, np.append(first, second)), json=name == "value"
+        )
+        if name == "f":
+            codes = np.array([_meaning(texts.text(code)) for code in (*range(len(texts)), NIL)])[codes]
+        differs: Bool = (codes[: len(first)] != codes[len(first) :]) & (codes[: len(first)] != NIL)
+        return differs
 
     def pairs(self, steps: MicroOps) -> Int64:
         """One number for each step's key and value. It is valid until `values` grows."""
@@ -237,6 +276,10 @@ class Transactions:
         texts = self.names.text(self._name[at]), self.keys.text(steps.key[at]), self.values.text(steps.value[at])
         others = [self.values.text(steps.value[other]) for other in beside if other != at]
         return describe_step(*texts, answered=bool(self.answered[steps.txn[at]]), beside=others)
+
+
+def _meaning(name: str) -> F:
+    return F[MICRO_OPERATIONS.get(name.lower().lstrip(":"), "unknown").upper()]
 
 
 def _recorded(trace: Trace) -> tuple[Int64, Mapping[str, Column], Bool]:

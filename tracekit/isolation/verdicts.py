@@ -8,8 +8,10 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import inverse_permutation, unique
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Statement, Why
+from tracekit.consistency.caveats import UNWRITTEN
 from tracekit.consistency.doubts import NEW_VALUES, doubts_of, only
+from tracekit.consistency.examined import why_no_real_time, why_no_response
 from tracekit.consistency.ladder import ruled_out
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.operations import NEVER
@@ -17,13 +19,10 @@ from tracekit.isolation import cycles, explanation, strong, weak
 from tracekit.isolation.graph import Decision, Graph, Nodes, likely_order
 from tracekit.isolation.levels import LEVELS, Level
 from tracekit.isolation.relations import NONE, Anomalies, Reads
-from tracekit.isolation.transactions import F
-from tracekit.isolation.versions import UNWRITTEN, Versions, lost_updates, non_repeatable_reads
+from tracekit.isolation.versions import Versions, lost_updates, non_repeatable_reads
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import Guess
 
-EMPTY = Statement(
-    Assumed.INITIAL_VALUE, "initial state: empty, counters at 0 (assumed; else say --model rw-register:initial=VALUE)"
-)
 MAX_CERTIFIED = 100_000
 """The commit order is not reported for more transactions than this."""
 
@@ -38,7 +37,10 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
     violations, total = _violations(versions, anomalies, decision)
     reasons = () if total else (*txns.reasons, *(txns.why_no_session_order if level.sessions else ()), decision.reason)
     timed = [execution.operations.real_time.text] if level.real_time else []
-    unseen = not versions.initial.known and (versions.writes.f != F.APPEND).any()
+    if not total and not any(reasons):
+        reasons = (_why_vacuous(versions, level),)
+    # A violation that remains with the most lenient initial values needs no comparison with others.
+    assumes = [one.with_alternatives(()) if total and isinstance(one, Guess) else one for one in versions.assumes]
     advice = ("--budget 10m", "--model rw-register:keys=linearizable, if that is so")
     result = CheckResult(
         examined={"transactions": int(txns.ok.sum()), "micro-operations": int(txns.ok[txns.steps.txn].sum())},
@@ -48,9 +50,17 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
         tried=advice if not total and budget.left <= 0 else (),
         method="dependency graph, replay and constraints" if level.strong else "dependency graph",
         certificate=None if total or any(reasons) else _certificate(versions, decision),
-        rests_on=(*timed, *versions.assumes, *([EMPTY] if total and unseen else [])),
+        rests_on=(*timed, *assumes),
     )
     return _keep_certain(versions, result) if total else result
+
+
+def _why_vacuous(versions: Versions, level: Level) -> Statement | None:
+    """The reason if nothing in the history could have broken the level."""
+    operations = versions.txns.execution.operations
+    if not versions.observed:
+        return why_no_response(operations, "no committed transaction read anything, so every order of them fits")
+    return why_no_real_time(operations) if level.real_time and len(versions.writes) else None
 
 
 def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:

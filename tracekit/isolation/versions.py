@@ -9,6 +9,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.consistency.caveats import UNWRITTEN
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
 from tracekit.history.operations import NEVER
@@ -21,9 +22,6 @@ from tracekit.isolation.rewriting import rewrite, without_unknown
 from tracekit.isolation.scans import Scans, returned_rows
 from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
 from tracekit.rules.facts import expand_ranges
-
-UNWRITTEN = ("thin-air-read", "garbage-read")
-"""The anomalies that say that nobody wrote a value."""
 
 
 class Versions:
@@ -42,6 +40,7 @@ class Versions:
     one_of, not_returned: see `Scans`.
     anomalies: what is wrong in every order, by name.
     assumes: the assumptions that verdicts rest on.
+    observed: whether a committed transaction read anything, or the store's numbers order two writes.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -49,7 +48,7 @@ class Versions:
         history = execution.derive(history_of)
         self.skew, choice = history.skew, history.choice
         steps = self._simple_steps()
-        self.assumes = [*([choice.text] if choice and choice.initial else []), *self.initial.assumes]
+        self.assumes = [choice.text] if choice and choice.initial else []
         listed, counted = _by_type(txns, steps)
         plain = steps[~listed & ~counted] if listed.any() or counted.any() else steps
         self.lists, self.counters = Lists(txns, steps[listed]), Counters(txns, steps[counted])
@@ -67,6 +66,9 @@ class Versions:
         self.order = (
             of_lists.order + self._order_by_numbers() + self._order_by_assumption(choice.settings if choice else {})
         )
+        self.assumes += self.initial.assumes
+        self.observed = bool(((steps.f == F.READ) & txns.ok[steps.txn]).any()) or len(self.order) > 0
+        self.observed |= bool(((txns.steps.f == F.SCAN) & txns.answered[txns.steps.txn]).any())
         self.anomalies: dict[str, Anomalies] = {}
         for part in (of_registers.anomalies, of_lists.anomalies, self.counters.anomalies):
             for name, anomalies in part.items():

@@ -5,7 +5,7 @@ decides:
 
 1. The caller gives a bound (``--skew``).
 2. The run declares a bound, or says which processes share a clock.
-3. Messages prove that the clocks differ. Then nothing bounds the difference.
+3. Messages prove that the clocks differ. Then only the messages bound the difference (`tracekit.order.offsets`).
 4. Otherwise the processes are assumed to share one clock.
 
 Messages prove a difference when an effect has an earlier timestamp than its cause. The proof may pass through other

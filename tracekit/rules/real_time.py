@@ -7,10 +7,16 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
+from tracekit.order.offsets import UNBOUNDED, Offsets, offsets_of
 from tracekit.order.real_time import MAX_READING, Basis, Clocks, compare_clocks
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.rules.timeline import Timeline
+from tracekit.trace.guesses import Guess
+
+BY_MESSAGES = (
+    "clocks within the offsets that messages allow, if none drifts or jumps: some messages arrive before they were sent"
+)
 
 
 class RealTime:
@@ -44,13 +50,16 @@ class RealTime:
         self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
         self.reading: Int64 = np.where(self.known, reading, 0)
         self.assumed, differ = False, ""
+        self._offsets: Offsets | None = None
         self.skew = Skew.uniform(timeline.trace, 0)
         if self.clock == "time_ns":
             execution, everybody = timeline.execution, np.arange(len(timeline.trace.processes))
             asked_ns = execution.options.skew_ns
             clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
             self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
+            self._offsets = offsets_of(execution.happens_before) if clocks.basis is Basis.REFUTED else None
             differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
+            differ = BY_MESSAGES if self._offsets is not None else differ
         self._time: Int64 | None = self.reading if self.clock else None
         self.total, text = self.clock == "true_time_ns", differ or "happens-before only"
         if timeline.one_recorder:
@@ -60,6 +69,8 @@ class RealTime:
         elif in_file_order and not self.clock:
             self._time, self.total, text = timeline.rows, True, "file order (assumed: one recorder)"
         self.text = Statement(Assumed.REAL_TIME, text)
+        if self.assumed and not self.total:
+            self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
 
     def before(self, first: Int64, second: Int64) -> Bool:
         """Whether each event in `first` certainly came before its partner in `second`. O(1) per pair."""
@@ -70,9 +81,17 @@ class RealTime:
             return causal
         timed = self._time[first] < self._time[second]
         if not self.total:
-            gap = self.skew[process[first], process[second]]
-            timed = (gap < UNDECLARED) & (self._time[first] + np.where(gap < UNDECLARED, gap, 0) < self._time[second])
+            gap, bounded = self._ahead(process[first], process[second])
+            timed = bounded & (self._time[first] + gap < self._time[second])
         return causal | (timed & ~precedes(rows[second], rows[first]))
+
+    def _ahead(self, first: Int64, second: Int64) -> tuple[Int64, Bool]:
+        """The most by which each second process's clock is ahead of the first's, and whether anything bounds that."""
+        if self._offsets is None:
+            bounded = (gap := self.skew[first, second]) < UNDECLARED
+        else:
+            bounded = (gap := self._offsets[first, second]) < UNBOUNDED
+        return np.where(bounded, gap, 0), bounded
 
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
         """The times of some events and the largest skew between them; None if they cannot be compared."""
@@ -100,10 +119,10 @@ class RealTime:
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
         """Whether each time on the clock of a process had been reached at the corresponding event."""
-        gap = self.skew[process, self.timeline.process[at]]
-        usable = self.known[at] & (gap < UNDECLARED)
-        gap, there = np.where(usable, gap, 0), self.reading[at]
-        return np.where(usable & (time + gap <= there), YES, np.where(usable & (there + gap < time), NO, MAYBE))
+        there, here = self.reading[at], self.timeline.process[at]
+        (ahead, capped), (behind, floored) = self._ahead(process, here), self._ahead(here, process)
+        reached, early = capped & (time + ahead <= there), floored & (there + behind < time)
+        return np.where(self.known[at] & reached, YES, np.where(self.known[at] & early, NO, MAYBE))
 
     def in_order(self, at: Int64) -> Int64:
         """Indices that sort events roughly by real time. The order is a heuristic, not evidence."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Unpack
 
 from tracekit.api import Names, Settings, analyze, names, patterns_of
+from tracekit.base.statements import Why, code_of
 from tracekit.errors import CheckFailed, TracekitError
 from tracekit.inputs.values import Source
 from tracekit.registry import select_checks
@@ -36,6 +37,13 @@ def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings])
             raise CheckFailed(f"{name} is unknown: the run has no events that it examines.\n{step}", result)
     result.raise_for_violation()
     return result
+
+
+def examined_nothing(failure: CheckFailed) -> bool:
+    """Whether a run failed only because nothing in it could have been wrong, such as a run with only writes."""
+    if failure.result is None or failure.result.verdict is not Verdict.UNKNOWN:
+        return False
+    return all(code_of(why) is Why.NOTHING_EXAMINED for check in failure.result.required for why in check.reasons)
 
 
 def assert_linearizable(history: Source, **settings: Unpack[Settings]) -> Result:

@@ -5,16 +5,18 @@ A wrong guess could give a wrong verdict. So a call that fits no convention is a
 
 from __future__ import annotations
 
-import reprlib
 from collections.abc import Sequence
 from typing import Any
 
-from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.intervals import READS, WRITES, Operation, Outcome, key_texts
 from tracekit.history.models import MODELS
-from tracekit.testing.journal import Call
+from tracekit.history.models.commands import INTEGER
+from tracekit.history.models.objects import COUNTING
+from tracekit.testing.journal import MEMCACHED, REDIS, Call
+from tracekit.testing.stores import restate
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 __tracebackhide__ = True
@@ -22,6 +24,7 @@ __tracebackhide__ = True
 ALIASES = {
     "set": "write", "compare_and_set": "cas", "compare_and_swap": "cas", "incr": "inc", "decr": "dec",
     "discard": "remove", "put_nowait": "put", "get_nowait": "get", "lock": "acquire", "unlock": "release",
+    "incrby": "inc", "decrby": "dec", "put_if_absent": "setnx", "set_if_absent": "setnx",
 }  # fmt: skip
 _QUEUE = {"put": "enqueue", "get": "dequeue", "append": "enqueue", "popleft": "dequeue"}
 CONTAINERS = {
@@ -31,13 +34,14 @@ CONTAINERS = {
     "priority-queue": {"put": "insert", "get": "poll"},
 }
 """What Python's own containers call the operations of these models."""
+CONDITIONAL = ("setnx", "replace")
+"""The writes that return whether they took place."""
 VALUES = {
-    **dict.fromkeys((*READS, "delete", "acquire", "release"), 0),
-    **dict.fromkeys((*WRITES, "add", "remove", "contains", "txn"), 1),
+    **dict.fromkeys((*READS, "delete", "getdel", "exists", "acquire", "release"), 0),
+    **dict.fromkeys((*WRITES, "add", "remove", "contains", "txn", *CONDITIONAL, "getset"), 1),
     "cas": 2,
 }
 """How many arguments a call has beside its key."""
-COUNTING = ("inc", "increment", "dec", "decrement")
 KEYS = ("key", "k", "name")
 NO_KEYS = ("value", "item", "default", "index", "n", "count")
 """Parameter names that suggest a key, and names that rule one out."""
@@ -51,11 +55,16 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
     ------
     TracekitError: TK322 for a call whose meaning is not clear.
     """
+    if model is None or model in MODELS:
+        calls = restate(calls)
     operations = [_operation(call, model) for call in calls]
+    implied = _implied_model(calls, operations) if model is None else None
+    if (model or implied) == "counter":
+        operations = [_with_number(op) if op.f in READS else op for op in operations]
     keyless = [call for call, op in zip(calls, operations, strict=True) if op.key is None and not call.literal]
     if keyless and any(op.key is not None for op in operations):
         step = f"name its first parameter `key`, or {BY_HAND};\nif it changes nothing: wrap(client, METHOD=None)"
-        raise _unclear(keyless[0], "other calls have a key, but this one seems to have none", step)
+        raise keyless[0].error_of("other calls have a key, but this one seems to have none", step)
     keys = key_texts([operation.key for operation in operations]).to_pylist()
     events = []
     for number, (call, op, key) in enumerate(zip(calls, operations, keys, strict=True)):
@@ -63,26 +72,58 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
         events.append((op.start, event | {"kind": "invoke", "value": json_text(op.value)}))
         if op.end is not None:
             events.append((op.end, event | {"kind": op.outcome, "value": json_text(op.answer), "error": call.error}))
-    builder = TraceBuilder()
+    whole = {op.client: {"start": True, "end": True} for op in calls}
+    builder = TraceBuilder(run=Run(model=with_counts(implied), coverage=whole))
     for (index, time_ns), event in sorted(events, key=lambda pair: pair[0]):
         builder.add(event | {"index": index, "time_ns": time_ns})
     return builder.build(path="recording")
 
 
+def with_counts(model: Any) -> Any:
+    """Adds to a model of counters that a method's response is the count, even where it equals the argument."""
+    if not isinstance(model, str) or "returns=" in model:
+        return model
+    name, _, options = model.partition(":")
+    counts = name.strip() in ("counter", REDIS, MEMCACHED)
+    return f"{name}:{','.join(filter(None, (options, 'returns=count')))}" if counts else model
+
+
+def _implied_model(calls: Sequence[Call], operations: Sequence[Operation]) -> str | None:
+    """The model of a store with counters or with commands that kv lacks. None leaves it to be inferred."""
+    called = frozenset(op.f for op in operations)
+    stores = {call.store for call in calls}
+    store = MEMCACHED if MEMCACHED in stores else REDIS
+    if all(call.literal for call in calls):
+        return None
+    if called & COUNTING.keys() and store == REDIS and MODELS["counter"].knows(called):
+        return "counter"
+    if called == {"add"} and all(type(op.answer) is bool for op in operations):
+        return "set"
+    special = {*COUNTING, "replace", "getset", "getdel", "exists", *(("append",) if any(stores) else ())}
+    return store if called & special and MODELS[store].knows(called) else None
+
+
+def _with_number(read: Operation) -> Operation:
+    """A store returns a counter as text, and nothing if it has never been changed."""
+    if read.outcome == "ok" and (read.answer is None or INTEGER.fullmatch(str(read.answer))):
+        return read._replace(answer=int(read.answer or 0))
+    return read
+
+
 def _operation(call: Call, model: str | None) -> Operation:
     if "arguments" in call.unrecordable:
-        raise _unclear(call, call.unrecordable["arguments"], f"use numbers, text, lists and dicts, or {BY_HAND}")
+        raise call.error_of(call.unrecordable["arguments"], f"use numbers, text, lists and dicts, or {BY_HAND}")
     f, outcome, answer = call.f, call.outcome, call.answer
     builtin = not call.literal and (model is None or model in MODELS)
     if builtin:
         f = ALIASES.get(f, f)
         f = CONTAINERS.get(model or "", {}).get(f, f)
         key, values = _key_and_values(call, f, model)
-        f, outcome, answer = _meaning(call, f)
+        f, outcome, answer = _meaning(call, f, model)
     else:
         key, values = call.arguments.get("key"), [value for name, value in call.arguments.items() if name != "key"]
-    if "answer" in call.unrecordable and not (builtin and f in (*WRITES, *COUNTING, "acquire", "release")):
-        raise _unclear(call, f"{call.unrecordable['answer']} as its answer", BY_HAND)
+    if "answer" in call.unrecordable and not (builtin and f in (*WRITES, *COUNTING, "delete", "acquire", "release")):
+        raise call.error_of(f"{call.unrecordable['answer']} as its answer", BY_HAND)
     value = values[0] if len(values) == 1 else values or None
     return Operation(call.client, f, key, value, call.invoked, call.completed, outcome, answer)
 
@@ -98,36 +139,40 @@ def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[An
     elif f in VALUES:
         wanted = VALUES[f]
     else:
-        step = f'say what it is: wrap(client, {call.f}="write"); if it changes nothing: wrap(client, {call.f}=None)'
-        raise _unclear(call, f"no built-in model has the call {call.f}", f"{step};\nor require a model of your own")
+        step = (
+            f'say what it is: wrap(client, {call.f}="write") if it always writes, "setnx" if it writes only a new key '
+            f'and says whether it did,\n"inc" if it counts; if it changes nothing: wrap(client, {call.f}=None)'
+        )
+        raise call.error_of(f"no built-in model has the call {call.f}", f"{step};\nor require a model of your own")
     if len(given) == wanted + 1 and not any(name in KEYS for name in names[1:]) and names[0] not in NO_KEYS:
         return given[0], given[1:]
     if len(given) != wanted:
         want = ", ".join(["key", *((), ("value",), ("old", "new"))[wanted]])
-        raise _unclear(call, f"the call is not {f}({want}), with or without the key", BY_HAND)
+        raise call.error_of(f"the call is not {f}({want}), with or without the key", BY_HAND)
     if f == "put" and model is None:
         step = 'say which: recorder.require(model="queue") or model="register"'
-        raise _unclear(call, "put without a key may be the call of a queue or of a register", step)
+        raise call.error_of("put without a key may be the call of a queue or of a register", step)
     return None, given
 
 
-def _meaning(call: Call, f: str) -> tuple[str, Outcome, Any]:
+def _meaning(call: Call, f: str, model: str | None) -> tuple[str, Outcome, Any]:
     """The operation's name, outcome and result, as the built-in models expect them."""
     raised = set(call.raised)
     if "KeyError" in raised and f in ("read", "get", "delete"):
         return "read", "ok", None
     if raised & {"Empty", "QueueEmpty", "IndexError"} and f in READS and f not in ("read", "get"):
         return f, "ok", None
-    if raised & {"Full", "QueueFull"} or (f == "cas" and call.answer is False):
+    if raised & {"Full", "QueueFull"}:
         return f, "fail", None
     if f == "delete":
-        return "write", call.outcome, None
+        said = call.answer if type(call.answer) in (bool, int) else None
+        if model in ("register", "cas-register"):
+            return "write", call.outcome, None
+        return f, call.outcome, int(said) if call.store and said is not None else said
+    if f in CONDITIONAL and type(call.answer) is int:
+        return f, call.outcome, bool(call.answer)
+    if f == "append" and model in (None, REDIS, MEMCACHED) and (call.store or model):
+        return f, call.outcome, call.answer
     if f in WRITES:  # False may mean that it was refused, or that the key was not new
         return f, "info" if call.answer is False else call.outcome, None
     return f, call.outcome, call.answer
-
-
-def _unclear(call: Call, summary: str, step: str) -> TracekitError:
-    arguments = "..." if "arguments" in call.unrecordable else ", ".join(map(reprlib.repr, call.arguments.values()))
-    at = f"{call.source}:{call.line}" if call.source else call.client
-    return TracekitError("TK322", summary, at=at, found=f"{call.f}({arguments})", help=step)

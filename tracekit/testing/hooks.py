@@ -47,7 +47,7 @@ class RecordedTest:
             self._explain(error)
             raise
         if self._ready:
-            self.recording.check()
+            self.recording.check_so_far()
         self.passed = True
 
     @property

@@ -10,6 +10,7 @@ import asyncio
 import json
 import os
 import re
+import reprlib
 import threading
 import time
 import weakref
@@ -27,6 +28,7 @@ from tracekit.history.intervals import Outcome
 from tracekit.record.clients import Rejected, describe_error
 
 Place = tuple[str | None, int | None]
+REDIS, MEMCACHED = "redis", "memcached"
 UNNAMED = re.compile(r"(Thread|Task|Dummy|ThreadPoolExecutor|asyncio)[-_]\d")
 """Python's default names. Their numbers depend on which tests ran before."""
 _CALLERS: weakref.WeakKeyDictionary[object, str] = weakref.WeakKeyDictionary()
@@ -45,6 +47,7 @@ class Call:
     invoked, completed: the number of the journal's line, and the wall clock in ns; None: it has not returned.
     error, raised: the exception in words, and the names of its classes.
     unrecordable: why `arguments` or `answer` is missing.
+    store: `REDIS` or `MEMCACHED` if the client is one of theirs.
     """
 
     client: str
@@ -60,6 +63,15 @@ class Call:
     error: str | None = None
     raised: list[str] = field(default_factory=list)
     unrecordable: dict[str, str] = field(default_factory=dict)
+    store: str = ""
+
+    def error_of(self, summary: str, step: str) -> TracekitError:
+        """The error TK322, which says that the meaning of this call is not clear."""
+        given = "..."
+        if "arguments" not in self.unrecordable:
+            given = ", ".join(reprlib.repr(value) for name, value in self.arguments.items() if name != "noreply")
+        at = f"{self.source}:{self.line}" if self.source else self.client
+        return TracekitError("TK322", summary, at=at, found=f"{self.f}({given})", help=step)
 
 
 @dataclass(frozen=True)
@@ -70,14 +82,15 @@ class Journal:
     pid: int
 
     def invoke(
-        self, client: str | None, f: str, arguments: Mapping[str, Any], place: Place, literal: bool = False
-    ) -> str:
+        self, client: str | None, f: str, arguments: Mapping[str, Any], place: Place, literal: bool = False,
+        *, store: str = "",
+    ) -> str:  # fmt: skip
         """Notes that a call begins, and returns its id. client None: the current task or thread."""
         op = os.urandom(8).hex()
         source, line = place
         caller = (client, client) if client else self._caller()
         entry = {"op": op, "caller": caller, "f": f, "literal": literal, "source": source, "line": line}
-        self._append(entry, "arguments", arguments)
+        self._append(entry | {"store": store}, "arguments", arguments)
         return op
 
     def complete(self, op: str, answer: Any = None, error: BaseException | None = None, failed: bool = False) -> None:

@@ -7,16 +7,24 @@ import inspect
 import sys
 from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future
+from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from tracekit.testing.journal import Journal, Place, place_of
+from tracekit.testing.journal import MEMCACHED, REDIS, Journal, Place, place_of
+from tracekit.testing.stores import LIFETIMES_NS
 
 NO_OPERATIONS = frozenset(
     {"open", "connect", "close", "aclose", "disconnect", "ping", "join", "task_done", "qsize", "empty", "full"}
 )
 WAITING = ("timeout", "deadline", "block", "blocking")
 """Parameters that say how long to wait, and not what to do."""
+
+PLAIN_WRITES, CONDITIONAL_WRITES = ("write", "put", "set"), ("setnx", "getset")
+"""A conditional write keeps its meaning if it is renamed to a plain one, whose response would not be checked."""
+
+SILENT_BY_DEFAULT = ("set", "add", "replace", "append", "delete")
+"""The methods to which pymemcache applies ``default_noreply``."""
 
 
 class Proxy:
@@ -34,7 +42,13 @@ class Proxy:
         f = names.get(name, None if name.startswith("_") or name in NO_OPERATIONS else name)
         if f is None or not callable(found) or isinstance(found, type):
             return found
-        return Method(found, f, journal, client)
+        store = _store_of(self.__wrapped__)
+        if store == MEMCACHED and name == "add" and f in ("add", *PLAIN_WRITES):
+            f = "setnx"
+        elif name in CONDITIONAL_WRITES and f in PLAIN_WRITES:
+            f = name
+        silent = store == MEMCACHED and name in SILENT_BY_DEFAULT and _skips_replies(self.__wrapped__)
+        return Method(found, f, journal, client, store=store, noreply=silent)
 
     def __setattr__(self, name: str, value: Any) -> None:
         setattr(self.__wrapped__, name, value)
@@ -98,11 +112,29 @@ def _is_lock(target: Any) -> bool:
     return hasattr(target, "acquire") and hasattr(target, "release")
 
 
+def _store_of(target: Any) -> str:
+    """Recognises the clients of Redis and memcached by their methods."""
+    if all(hasattr(target, name) for name in ("execute_command", "setnx")):
+        return REDIS
+    of_sets = any(hasattr(target, name) for name in ("setnx", "remove", "discard", "contains"))
+    return MEMCACHED if all(hasattr(target, name) for name in ("get", "set", "add")) and not of_sets else ""
+
+
+def _skips_replies(target: Any) -> bool:
+    return bool(
+        getattr(target, "default_noreply", None) or getattr(target, "default_kwargs", {}).get("default_noreply")
+    )
+
+
 class Method:
     """A recorded method. If it returns an awaitable or a future, the operation ends when that does."""
 
-    def __init__(self, function: Callable[..., Any], f: str, journal: Journal, client: str | None) -> None:
+    def __init__(
+        self, function: Callable[..., Any], f: str, journal: Journal, client: str | None,
+        *, store: str = "", noreply: bool = False,
+    ) -> None:  # fmt: skip
         self.function, self.f, self.journal, self.client = function, f, journal, client
+        self.store, self.noreply = store, noreply
 
     def __call__(self, /, *args: Any, **kwargs: Any) -> Any:
         place = place_of(sys._getframe(1))
@@ -112,7 +144,10 @@ class Method:
 
     def call(self, place: Place, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         """Calls the method; what it returns or raises is passed on."""
-        op = self.journal.invoke(self.client, self.f, _arguments(self.function, args, kwargs), place)
+        arguments = _arguments(self.function, args, kwargs)
+        if self.noreply and arguments.get("noreply") is None:
+            arguments["noreply"] = True
+        op = self.journal.invoke(self.client, self.f, arguments, place, store=self.store)
         try:
             answer = self.function(*args, **kwargs)
         except BaseException as error:
@@ -153,4 +188,11 @@ def _arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict
     names = [parameter.name for parameter in parameters if parameter.kind < parameter.VAR_POSITIONAL]
     given = {names[place] if place < len(names) else str(place): value for place, value in enumerate(args)}
     given |= {parameter.name: kwargs[parameter.name] for parameter in parameters if parameter.name in kwargs} | kwargs
-    return {name: value for name, value in given.items() if name not in WAITING}
+    return {name: _lifetime(name, value) for name, value in given.items() if name not in WAITING}
+
+
+def _lifetime(name: str, value: Any) -> Any:
+    """Converts a key's lifetime to the unit of its parameter. Other arguments stay as they are."""
+    if isinstance(value, timedelta) and name in LIFETIMES_NS:
+        return value.total_seconds() * 1e9 / LIFETIMES_NS[name]
+    return value

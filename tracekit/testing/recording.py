@@ -17,8 +17,8 @@ from tracekit.api import Settings, execution_of, patterns_of, settings_of
 from tracekit.consistency.history import transactional
 from tracekit.errors import CheckFailed, TracekitError, nearest
 from tracekit.results import Result
-from tracekit.testing.assertions import LINEARIZABLE, assert_holds
-from tracekit.testing.conventions import history_of
+from tracekit.testing.assertions import LINEARIZABLE, assert_holds, examined_nothing
+from tracekit.testing.conventions import history_of, with_counts
 from tracekit.testing.journal import Journal, place_of
 from tracekit.testing.proxy import Proxy
 from tracekit.trace.recorder import Recorder
@@ -152,7 +152,9 @@ class Recording:
         """Checks now. Raises `CheckFailed` unless the run holds; a run in which no call succeeded does not."""
         self._close_recorders()
         self._checked_bytes = self._size
-        trace, settings = self.trace(), self._settings
+        trace, settings = self.trace(), self._settings.copy()
+        if "model" in settings and not all(call.literal for call in self._journal.calls()):
+            settings["model"] = with_counts(settings["model"])
         if not len(trace):
             raise CheckFailed("nothing was recorded: call the object that recorder.wrap(client) returns")
         if not self.logs and not trace.is_kind(Kind.OK).any():
@@ -162,6 +164,15 @@ class Recording:
         if only_calls and not patterns_of(settings) and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)
         return assert_holds(trace, **settings)
+
+    def check_so_far(self) -> None:
+        """Like `check`, except that a run which has nothing to examine yet passes, and still counts as unchecked."""
+        try:
+            self.check()
+        except CheckFailed as failure:
+            if not examined_nothing(failure):
+                raise
+            self._checked_bytes = -1
 
     @property
     def checked(self) -> bool:

@@ -60,15 +60,15 @@ class Workload(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         """Lets the calls end, and checks their history, unless a rule has raised or Hypothesis has given up."""
-        finished = False
         try:
             if sys.exception() is self._handling:
                 self._finish()
-                finished = True
+                # An example without a response that could be wrong is not a failure: Hypothesis starts with those.
+                if self.recorder.logs or self.recorder.succeeded:
+                    self.recorder.check_so_far()
         finally:
             self._runner.close()
-            # An example in which no call returns is not a failure: Hypothesis starts with those.
-            self.recorder.close(check=finished and bool(self.recorder.logs or self.recorder.succeeded))
+            self.recorder.close(check=False)
 
     def _finish(self) -> None:
         if self._tasks:

@@ -222,7 +222,8 @@ def test_operations_at_once_make_sessions_not_applicable() -> None:
         for number in (1, 2):
             f = "write" if number == 1 else "read"
             builder.add({"process": "a", "kind": kind, "f": f, "value": 1, "op": number})
-    assert judge(builder.build(), CC).verdict is Verdict.NOT_APPLICABLE
+    found = judge(builder.build(), CC)
+    assert found.verdict is Verdict.UNKNOWN and "began while the same client had another one open" in found.reasons[0]
 
 
 def test_other_operations_leave_the_verdict_open() -> None:

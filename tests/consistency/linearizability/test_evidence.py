@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from tests.consistency.histories import histories, trace_of
 from tests.consistency.linearizability.test_linearizable import judge, relevant
-from tests.corpora import corpus, manifest
+from tests.corpora import corpus, manifest, verdict_of
 from tests.oracle.linearizability import Op
 from tests.strategies import examples
 from tracekit.analysis import analyze
@@ -60,7 +60,7 @@ def test_a_stale_read_is_told_with_the_operations_that_matter() -> None:
 
 def test_assumed_clocks_say_what_skew_would_excuse() -> None:
     [violation] = judge(trace_of(STALE), "register").violations
-    assert violation.summary.endswith("If the clients' clocks differ by 10 ns or more, this may be no violation.")
+    assert violation.unless.endswith("If the clients' clocks differ by 10 ns or more, this may not be a violation.")
     assert judge(trace_of(STALE), "register", skew_ns=9).verdict is Verdict.VIOLATED
     excused = judge(trace_of(STALE), "register", skew_ns=10)
     assert excused.verdict is Verdict.HOLDS and excused.facts["linearizable_by_skew"] == [None]
@@ -157,7 +157,7 @@ def test_a_write_of_unknown_value_excuses_its_key_only() -> None:
     )
     one = judge(trace_of(ops[:4], ["x"] * 4), "kv")
     assert one.verdict is Verdict.UNKNOWN
-    fine = judge(trace_of([*STALE[:2], ops[3]], ["x"] * 3), "kv")
+    fine = judge(trace_of([*STALE[:2], ops[3], read(2, 90, 91)], ["x"] * 4), "kv")
     assert fine.verdict is Verdict.HOLDS
 
 
@@ -171,7 +171,7 @@ def test_an_operation_of_no_model_leaves_its_key_undecided() -> None:
 def test_what_was_not_recorded_may_excuse(coverage: dict[str, bool]) -> None:
     found = judge(trace_of(STALE, run=Run(coverage={"c1": coverage})), "register")
     assert found.verdict is Verdict.UNKNOWN and "are not recorded, which may explain it" in found.reasons[0]
-    holds = judge(trace_of(STALE[:2], run=Run(coverage={"c1": coverage})), "register")
+    holds = judge(trace_of([*STALE[:2], read(2, 90, 91)], run=Run(coverage={"c1": coverage})), "register")
     assert holds.verdict is Verdict.HOLDS
     elsewhere = judge(trace_of(STALE, run=Run(coverage={"server": coverage})), "register")
     assert elsewhere.verdict is Verdict.VIOLATED
@@ -193,7 +193,7 @@ def test_a_late_start_leaves_the_initial_value_open() -> None:
     ],
 )
 def test_what_was_set_aside_spoils_what_it_could_change(entry: SetAside, verdict: Verdict) -> None:
-    trace = replace(trace_of(STALE[:2]), set_aside=SetAsides.of([entry]))
+    trace = replace(trace_of([*STALE[:2], read(2, 90, 91)]), set_aside=SetAsides.of([entry]))
     assert judge(trace, "register").verdict is verdict
 
 
@@ -252,7 +252,7 @@ EDN = [e for e in manifest() if e["format"] == "jepsen-edn" and e.get("check") =
 def test_histories_of_knossos_and_porcupine_get_the_expected_verdict(entry: dict[str, str]) -> None:
     [trace] = formats()["jepsen-edn"].read(corpus(entry["path"]))
     model = "cas-register:nil=any" if "nil constrains nothing" in entry["model"] else None
-    assert judge(trace, model).verdict == entry["expected"]
+    assert judge(trace, model).verdict == verdict_of(entry)
 
 
 def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPatch) -> None:

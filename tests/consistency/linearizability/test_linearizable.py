@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from benchmarks.recordings import calls, cas_registers
-from tests.consistency.histories import cells_of_ops, empty, histories, trace_of
+from tests.consistency.histories import by_definition, cells_of_ops, empty, histories, trace_of
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
 from tracekit.analysis import analyze
@@ -47,7 +47,7 @@ def compare(ops: list[Op], model: str, **oracle: Any) -> None:
     if not relevant(ops):
         return
     found = judge(trace_of(ops), empty(model))
-    assert found.verdict == verdict_of(linearizable(ops, **oracle)), (found.reasons, found.violations)
+    assert by_definition(found) == verdict_of(linearizable(ops, **oracle)), (found.reasons, found.violations)
     if found.verdict is Verdict.HOLDS and found.certificate:
         certified(ops, found, **oracle)
 

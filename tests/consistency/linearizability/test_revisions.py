@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.consistency.histories import empty, text
+from tests.consistency.histories import by_definition, empty, text
 from tests.consistency.linearizability.test_skew import register
 from tests.oracle.linearizability import Op, explains_object, linearizable_object, precedes
 from tracekit.consistency.linearizability.check import linearizable as check
@@ -98,8 +98,8 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders() -> None:
             continue
         found = judge(ops, "cas-register")
         expected = linearizable_object(ops, None, register)
-        assert (found.verdict is Verdict.HOLDS) == expected and not found.reasons, (ops, found)
-        seen[found.verdict] += 1
+        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (ops, found)
+        seen[by_definition(found)] += 1
         used += found.facts["keys_by_revisions"]
         against += "against_revisions" in found.facts
         if found.verdict is Verdict.HOLDS and found.certificate:

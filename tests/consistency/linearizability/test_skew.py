@@ -145,7 +145,7 @@ def test_program_order_is_exact_however_large_the_skew() -> None:
     assert found.verdict is Verdict.VIOLATED
     [violation] = found.violations
     assert violation.anomaly == "stale-read" and violation.facts["linearizable_from_skew_ns"] is None
-    assert violation.summary.endswith("Clock differences cannot explain it.")
+    assert violation.unless.endswith("Clock differences cannot explain it.")
     assert {edge.reason for edge in violation.edges} == {"same process", "read-from"}
     other = judge([*calls[:2], replace(calls[2], client=1)], "register", 10**9)
     assert other.verdict is Verdict.HOLDS
@@ -159,12 +159,12 @@ def test_the_smallest_skew_that_excuses_is_told() -> None:
     ]
     for model, skew in (("register", 0), ("register", 14)):
         [violation] = judge(calls, model, skew).violations
-        assert "If the clients' clocks differ by 15 ns or more, this may be no violation." in violation.summary
+        assert "If the clients' clocks differ by 15 ns or more, this may not be a violation." in violation.unless
     assert judge(calls, "register", 15).verdict is Verdict.HOLDS
     again = [*calls[:2], Call("write", 1, None, "ok", 32, 34, 1, 0), replace(calls[2], answer=2, turn=1)]
     [violation] = judge(again, "register", 0).violations
     assert violation.facts["linearizable_from_skew_ns"] is not None
-    assert f"differ by {violation.facts['linearizable_from_skew_ns']} ns or more" in violation.summary
+    assert f"differ by {violation.facts['linearizable_from_skew_ns']} ns or more" in violation.unless
 
 
 def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
@@ -176,4 +176,4 @@ def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
         builder.add({"process": process, "kind": "ok", "f": f, "value": value, "time_ns": start + 10})
     trace = builder.build()
     [violation] = check(Execution(trace, Options(model="register")), Options(model="register")).violations
-    assert violation.summary.endswith("Clock differences cannot explain it.")
+    assert violation.unless.endswith("Clock differences cannot explain it.")

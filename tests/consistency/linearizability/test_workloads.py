@@ -66,7 +66,7 @@ def test_several_may_drain_a_bag_at_once() -> None:
 def test_a_failed_dequeue_may_say_that_nothing_was_there() -> None:
     calls = [*PUT[:1], ("b", "dequeue", None, None, "fail")]
     for model in ("queue", "bag"):
-        assert judged(calls, model).verdict is Verdict.HOLDS
+        assert judged([*calls, ("b", "dequeue", None, 1)], model).verdict is Verdict.HOLDS
         assert judged(calls, f"{model}:fail=empty").verdict is Verdict.VIOLATED
 
 

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.consistency.histories import by_definition, vacuous
 from tests.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op, Program
 from tests.oracle.sessions import MR, MW, RYW, WFR, satisfiable
@@ -40,7 +41,7 @@ def judged(trace: Trace) -> dict[str, CheckResult]:
 
 def violated(text: str) -> set[str]:
     found = judged(trace_of(program(text)))
-    assert not any(result.reasons for result in found.values())
+    assert not any(result.reasons and not vacuous(result) for result in found.values())
     return {name for name, result in found.items() if result.verdict is Verdict.VIOLATED}
 
 
@@ -100,7 +101,7 @@ def compare(sessions: Program) -> None:
     for check, guarantees in CHECKS.items():
         found = check(execution, Options())
         wanted = Verdict.HOLDS if satisfiable(sessions, guarantees) else Verdict.VIOLATED
-        assert found.verdict == wanted, (NAMES[check], sessions, found.reasons, found.violations)
+        assert by_definition(found) == wanted, (NAMES[check], sessions, found.reasons, found.violations)
         for violation in found.violations:
             names = {e.event for e in violation.events}
             assert len(names) == len(violation.events)
@@ -133,9 +134,9 @@ def test_writes_without_answers(sessions: list[list[Op]]) -> None:
 
 
 def test_values_written_twice_hold_if_one_choice_of_writes_explains_them() -> None:
-    found = judged(trace_of(program("w(x1) w(x1) r(x1)")))
+    found = judged(trace_of(program("w(x1) w(x1) r(x1) r(x1) w(x2)")))
     assert all(result.verdict is Verdict.HOLDS for result in found.values())
-    method = "1 reads of repeated values matched to the write recorded last before each"
+    method = "2 reads of repeated values matched to the write recorded last before each"
     assert all(method in result.method and result.certificate["reads_from"] for result in found.values())
 
 

@@ -10,10 +10,10 @@ import numpy as np
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
+from tracekit.consistency.client_check import client_check
 from tracekit.consistency.convergence.final_reads import SETTLE, FinalReads, count_replicas, final_reads
-from tracekit.consistency.doubts import client_check
 from tracekit.consistency.history import BEFORE
-from tracekit.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history
+from tracekit.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history, why_not
 from tracekit.consistency.staleness.measure import CLOCKS, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.history.sessions import READS
@@ -29,7 +29,11 @@ def _writes_occur(execution: Execution) -> bool:
     return applies(execution) and f is not None and f.texts is not None and not set(f.texts.to_pylist()) <= READS
 
 
-@client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True)
+def _why_not(execution: Execution) -> str:
+    return "the clients only read, so there is nothing to agree on" if applies(execution) else why_not(execution)
+
+
+@client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not)
 def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once nobody writes any more, all replicas come to answer alike."""
     history, run = execution.derive(session_history), execution.trace.run

@@ -7,7 +7,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
-from tracekit.base.words import count
+from tracekit.base.words import count, listed
 from tracekit.execution import Execution
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts, first_difference
@@ -58,7 +58,8 @@ class Replicas(Timeline):
         added = np.zeros(len(places), np.int64)
         added[self.deliveries.at] = drawn[self.deliveries.update]
         total = np.append(0, np.cumsum(added))
-        late = execution.derive(Gaps).late_starts
+        gaps = execution.derive(Gaps)
+        late = gaps.late_starts
         unknown = isin(
             self.process, [*self.process[delivered & (update < 0)], *(self.codes.get(name, -1) for name in late)]
         )
@@ -66,6 +67,8 @@ class Replicas(Timeline):
         if len(unique(digest[states & (digest >= 0) & (total[:-1] == total[incarnation])])) > 1:
             # States differ before any update, so a replica that records no delivery may still have applied some.
             unknown |= ~self.shows(delivered)[self.process]
+            if gaps.lost_send:  # Messages show that logs lack their start, and the first deliveries with it.
+                unknown |= ~isin(self.process, [self.codes.get(name, -1) for name in gaps.declared_starts])
         self.unclear = places[states & (unknown | (digest < 0))]
         at = places[states & ~unknown & (digest >= 0)]
         self.states = States(at, digest[at], total[at] - total[incarnation[at]], incarnation[at])
@@ -103,9 +106,9 @@ def strong_eventual(replicas: Replicas) -> Finding:
             else f"{first} had {had} delivered at two moments, but was in different states: {digests}."
         )
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
-        return replicas.violation(
-            "states-differ", text, [(at, replicas.text(at)) for at in pair.at], facts, rivals=pair.at
-        )
+        steps = [(at, replicas.text(at)) for at in pair.at]
+        missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"
+        return replicas.violation("states-differ", text, steps, facts, rivals=pair.at, missing=missing)
 
     sizes = np.diff(replicas.states.per("delivered").bounds)
     compared = int(sizes[sizes > 1].sum())

@@ -2,28 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, difference, isin
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why
-from tracekit.base.words import count, duration
-from tracekit.consistency.doubts import client_check, doubts_of
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import count, duration, listed
+from tracekit.consistency.client_check import client_check
 from tracekit.consistency.durability import converging
+from tracekit.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.consistency.findings import MAX_CERTIFIED, Findings, Undecided
-from tracekit.consistency.history import GIVE_SKEW, NO_RESPONSE, history_of
+from tracekit.consistency.history import GIVE_SKEW, History, from_several_logs, history_of
 from tracekit.consistency.linearizability import readings, responses_only, skewed
 from tracekit.consistency.linearizability.picture import operations_around
 from tracekit.consistency.linearizability.readings import Judgement
 from tracekit.consistency.subhistories import Subhistories, of_keys, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
-from tracekit.history.models import fitting_models, why_none
-from tracekit.history.operations import Outcome, TimeSource, out_of_turn
+from tracekit.history.models import ANY, fitting_models, why_none
+from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_turn
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.schema import Kind
 
 MAX_LISTED = 20
@@ -58,17 +60,12 @@ def _required_by_default(execution: Execution) -> bool:
 def linearizable(execution: Execution, options: Options) -> CheckResult:
     """Every operation takes effect at one moment between its invocation and its completion."""
     operations = execution.operations
-    if operations.real_time.column is None and _from_several_logs(execution):
+    if operations.real_time.column is None and from_several_logs(execution):
         why = "the logs have no times, so nothing orders the calls in one against those in another"
         return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:])
     if len(operations) and not (operations.invoke >= 0).any():
         return responses_only.judge_without_invocations(execution, options, _judge)
     return _judge(execution, options)
-
-
-def _from_several_logs(execution: Execution) -> bool:
-    source = execution.trace.get("source")
-    return source is not None and len(np.unique(source.values[execution.operations.row])) > 1
 
 
 def _judge(execution: Execution, options: Options) -> CheckResult:
@@ -82,9 +79,7 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(reasons=(unusable,), rests_on=(*rests_on, history.choice.text))
     subhistories, budget = split_by_key(history), Budget(options.budget_s)
     unclear = _find_unclear(subhistories)
-    judgement = readings.judge_all_readings(
-        of_keys(subhistories, ~unclear.keys), budget, execution.derive(doubts_of).began_late
-    )
+    judgement = readings.judge_all_readings(of_keys(subhistories, ~unclear.keys), budget)
     result = _result(judgement, unclear, options)
     if budget.interrupted:
         raise Interrupted(result)
@@ -120,8 +115,13 @@ def _find_unclear(subhistories: Subhistories) -> _Unclear:
     undecided, reasons, excuses = np.zeros(len(subhistories), np.bool_), [], []
     for some, code, what in (
         (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
-        (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, "whose answers cannot be told apart"),
-        (actions.malformed, Why.UNSUPPORTED, "that the model does not have, or whose values it cannot read"),
+        (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
+        (actions.contradictory, Why.CONTRADICTORY, "whose response does not fit the value that was to be written"),
+        (
+            difference(actions.malformed, actions.contradictory),
+            Why.UNSUPPORTED,
+            "that the model does not have, or whose values it cannot read",
+        ),
         (actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"),
     ):
         if not len(some):
@@ -140,6 +140,12 @@ def _find_unclear(subhistories: Subhistories) -> _Unclear:
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
 
 
+def _what_is_doubtful(operations: Operations) -> str:
+    if MISMATCH in operations.problems:
+        return "whose response names another function or key than the call, or belongs to another call"
+    return "whose answers cannot be told apart"
+
+
 def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
     subhistories, final, history = judgement.subhistories, judgement.found, judgement.subhistories.history
     operations, skew = history.operations, history.skew
@@ -149,26 +155,69 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
             reasons.append(why.reworded(f"{subhistories.listed(excused)}: not linearizable as recorded, but {why}"))
             final = replace(final, broken={key: one for key, one in final.broken.items() if not keys[key]})
     reasons += [_why_undecided(subhistories, key, left) for key, left in list(final.undecided.items())[:MAX_LISTED]]
-    answered = bool((operations.outcome != Outcome.INFO).any())
-    if len(operations) and not answered and not reasons:
-        reasons.append(NO_RESPONSE)
+    checked, steps = len(history.actions.checked), tuple[str, ...]()
+    if not reasons and not final.broken:
+        if not checked:
+            reasons.append(why_no_response(operations, _why_nothing_checked(history)))
+            steps = _how_to_check_updates(history)
+        elif (history.actions.effect != ANY).any() and (coarse := why_no_real_time(operations)):
+            reasons, steps = [coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
     real_time = operations.real_time.text
     if operations.real_time.overridden:
         real_time = real_time.reworded(f"{real_time}, judged with a skew of {duration(skew or 0)}")
     about_clocks = (GIVE_SKEW,) if operations.real_time.refuted and not final.broken else ()
     assert history.choice is not None, "judged under a model"
     return CheckResult(
-        examined={"operations": len(operations), "keys": len(subhistories)} if answered else {},
+        examined={"operations": len(operations), "keys": len(subhistories)}
+        if (operations.outcome != Outcome.INFO).any()
+        else {},
         violations=_violations(judgement, final, skew, options),
         violations_total=sum(one.count for one in final.broken.values()),
         reasons=tuple(reasons),
-        tried=(*about_clocks, *_advice(subhistories, final, options)),
+        tried=(*steps, *about_clocks, *_advice(subhistories, final, options)),
         method=final.method,
         certificate=None if reasons or final.broken else _certificate(subhistories, final),
         facts=_facts(subhistories, final, np.flatnonzero(unclear.keys).tolist()),
-        rests_on=(real_time, history.choice.text, *judgement.assumes),
+        rests_on=(real_time, history.choice.text, *judgement.assumes, *_about_results(history, bool(final.broken))),
         remark=", ".join(f"{problem.count} × {what}" for what, problem in operations.problems.items()),
     )
+
+
+def _why_nothing_checked(history: History) -> str:
+    specification = history.choice_or_default.specification
+    if specification is not None and specification.needs_two:
+        return "it takes two results to compare, and the run has fewer"
+    if history.choice_or_default.nil_any:
+        return "no read returned a value, and nil=any says that a read of nil proves nothing"
+    return "only updates succeeded, and none returned a result that could be wrong"
+
+
+def _how_to_check_updates(history: History) -> tuple[str, ...]:
+    if not (history.operations.outcome == Outcome.OK).any():
+        return ()
+    counts = history.choice_or_default.settings.get("returns") == "auto"
+    option = history.choice_or_default.option(returns="count")
+    return (
+        "record reads too, at least one at the end",
+        *([f"{option}, if updates return the count"] if counts else []),
+    )
+
+
+def _about_results(history: History, violated: bool) -> Iterator[Statement]:
+    """Says which results are not checked, and guesses what the results of a counter's updates mean."""
+    a, choice = history.actions, history.choice_or_default
+    if a.unread:
+        yield Statement(Assumed.MODEL, f"the results of {listed(a.unread)} are not checked: the model has none")
+    if choice.model.name != "counter" or choice.settings["returns"] != "auto" or a.calls is None:
+        return
+    counted = a.calls.answered[isin(a.operation, a.checked) & (a.effect != ANY)]
+    if len(counted):
+        others = []
+        if violated and (counted == counted[0]).all() and (a.effect == ANY).any():
+            evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
+            reading, model = "that only acknowledges it", choice.spelled(returns="nothing")
+            others = [Alternative(reading, evidence, choice.option(returns="nothing"), options={"model": model})]
+        yield Guess(Assumed.MODEL, "updates return the count", "assumed", choice.option(returns="count"), others)
 
 
 def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> list[Statement]:
@@ -192,26 +241,14 @@ def _violations(judgement: Judgement, findings: Findings, skew: int | None, opti
     ]:
         violation = broken.describe(witness_budget)
         gap = {} if skew is None else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
-        summary = _add_skew_note(violation.summary, gap, operations.real_time)
         picture = None
         if len(violations) < MAX_PICTURES:
             # Do not use `breaks`, which may be later than the operation that the witness blames.
             row = judgement.subhistories.history.execution.trace.find(violation.events[-1].event)
             culprit = int(np.argmax((operations.completion == row) | (operations.row == row)))
             picture = operations_around(judgement.at(key), key, culprit, Budget(PICTURE_BUDGET_S))
-        violations.append(replace(violation, summary=summary, facts={**violation.facts, **gap}, moment=picture))
+        violations.append(replace(violation, facts={**violation.facts, **gap}, moment=picture))
     return tuple(violations)
-
-
-def _add_skew_note(summary: str, facts: Mapping[str, int | None], real_time: TimeSource) -> str:
-    """Appends whether clock skew could explain a violation. facts: from `skewed.find_excusing_skew`."""
-    if "linearizable_from_skew_ns" not in facts or not (real_time.skew_ns or real_time.assumed):
-        return summary
-    enough = facts["linearizable_from_skew_ns"]
-    if enough is None:
-        return f"{summary} Clock differences cannot explain it."
-    note = f"If the clients' clocks differ by {duration(enough)} or more, this may be no violation."
-    return Statement(Why.CLOCKS_DIFFER, f"{summary} {note}", without_skew=summary)
 
 
 def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:

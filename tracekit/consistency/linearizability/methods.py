@@ -25,13 +25,11 @@ SWEEPS = {
 """For each model: the method's name in the facts, its description, and the class that judges one key."""
 
 
-def judge(subhistories: Subhistories, budget: Budget, numbered: bool = True) -> Findings:
+def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     """Judges every key with the first method that accepts it.
 
     The store's own revisions may already be a linearization. Zones and containers need values that are written or
     inserted only once. Other long queues and stacks are swept, and everything else is searched.
-
-    numbered: whether the store's revisions may be used.
     """
     choice, left = subhistories.history.choice, subhistories.sizes > 0
     findings = Findings()
@@ -46,7 +44,7 @@ def judge(subhistories: Subhistories, budget: Budget, numbered: bool = True) -> 
 
     unique = registers.written_once(subhistories)
     asserted = choice is not None and choice.revision_asserts
-    by_number = (~unique | asserted) & numbered & (subhistories.actions.calls is None)
+    by_number = (~unique | asserted) & (subhistories.actions.calls is None)
     take("revisions", "order of revisions (the store's own)", by_number, revisions.decide)
     take("zones", "zones (unique values)", unique, registers.decide)
     by_size = "reads by size (a set that only grows)"

@@ -1,7 +1,7 @@
 """Judges objects whose initial state or model the recording leaves open.
 
-Each object is first judged under the natural reading: it began empty, and a queue is FIFO. A violation counts only if
-it remains under every other reading as well.
+Each object is first judged under the natural reading: it began empty, and a queue is FIFO. A broken key is judged again
+under the more lenient readings that the history points to (see `tracekit.consistency.initial`).
 """
 
 from __future__ import annotations
@@ -12,27 +12,28 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Statement, Why
 from tracekit.consistency.findings import Findings
-from tracekit.consistency.linearizability import registers, skewed
+from tracekit.consistency.initial import assumed_empty, doubtful, empty_or_occupied, first_reads
+from tracekit.consistency.linearizability import skewed
 from tracekit.consistency.linearizability.methods import judge
 from tracekit.consistency.linearizability.search import exhaustive
 from tracekit.consistency.subhistories import (
     Subhistories,
-    assume_initial_values,
     expect_failed_writes,
     first_update_times,
     infer_initial_values,
     of_keys,
     select_entries,
     split_by_key,
-    with_unknown_initial_values,
     without_unobserved,
 )
 from tracekit.execution import Budget
-from tracekit.history.models import ANY, Choice, parse_model
+from tracekit.history.models import ABSENT, ANY, Choice, parse_model
 from tracekit.history.models.choice import Chosen
 from tracekit.history.models.steps import States
+from tracekit.history.operations import NEVER
+from tracekit.trace.guesses import Guess
 
 INITIAL_VALUES_BUDGET_S = 3.0
 """The budget for trying other initial values of registers."""
@@ -66,14 +67,13 @@ class Judgement:
         return next((subhistories for subhistories, keys in self.others[::-1] if keys[key]), self.subhistories)
 
     def read_as(
-        self, choice: Choice, keys: Bool, budget: Budget, only_excused: bool = False
+        self, subhistories: Subhistories, keys: Bool, budget: Budget, only_excused: bool = False
     ) -> tuple[Judgement, list[int]]:
-        """Judges some keys again under another model. Returns the new findings, and the keys that no longer fail.
+        """Judges some keys again under another reading. Returns the new findings, and the keys that no longer fail.
 
         only_excused: whether keys that still fail keep their earlier findings.
         """
-        subhistories = split_by_key(replace(self.subhistories.history, choice=choice))
-        again = _judge_one_reading(of_keys(subhistories, keys), budget, began_late=False)
+        again = _judge_one_reading(of_keys(subhistories, keys), budget)
         excused = [key for key in np.flatnonzero(keys).tolist() if key not in again.found.broken]
         if only_excused:
             keys = isin(np.arange(len(subhistories)), excused)
@@ -82,25 +82,20 @@ class Judgement:
         return replace(self, found=self.found.instead(keys, again.found), others=others), excused
 
 
-def judge_all_readings(subhistories: Subhistories, budget: Budget, began_late: bool) -> Judgement:
-    """Judges every key. began_late: whether the first events are missing, which makes initial states unknown."""
-    result, choice = _judge_one_reading(subhistories, budget, began_late), subhistories.history.choice
+def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
+    """Judges every key."""
+    result, choice = _judge_one_reading(subhistories, budget), subhistories.history.choice
     assert choice is not None, "judged under a model"
-    if result.found.broken and choice.initial is None and not began_late:
-        keys = _broken_by_early_operation(result)
-        if keys.any():
-            result, excused = result.read_as(replace(choice, initial="any"), keys, budget)
-            if excused:
-                statement = assume_initial_values(result.subhistories, result.others[-1][0].initial, excused)
-                if statement.code is Assumed.INITIAL_VALUE:
-                    result = replace(result, assumes=(statement,))
-                else:
-                    result = replace(result, reasons=(*result.reasons, statement))
+    result = replace(result, assumes=assumed_empty(choice))
+    if result.found.broken and choice.initial is None and choice.model.empty:
+        of_registers = subhistories.actions.calls is None
+        result = _as_first_read(result, budget) if of_registers else _as_filled(result, choice, budget)
     if result.found.broken and subhistories.history.only_read:
         return replace(result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS))
     weaker, keys = choice.model.weaker, isin(np.arange(len(subhistories)), list(result.found.broken))
     if keys.any() and weaker and choice.origin is Chosen.INFERRED and _consumers(subhistories) > 1:
-        result, excused = result.read_as(parse_model(weaker, origin=Chosen.INFERRED), keys, budget, only_excused=True)
+        as_weaker = split_by_key(replace(subhistories.history, choice=parse_model(weaker, origin=Chosen.INFERRED)))
+        result, excused = result.read_as(as_weaker, keys, budget, only_excused=True)
         if excused:
             name = choice.model.name
             why = f"what came out of {subhistories.listed(excused)} fits a {weaker}, but no {name}: say which it is,"
@@ -116,14 +111,12 @@ def _consumers(subhistories: Subhistories) -> int:
     return len(unique(subhistories.history.operations.process[of[takes]]))
 
 
-def _judge_one_reading(subhistories: Subhistories, budget: Budget, began_late: bool) -> Judgement:
+def _judge_one_reading(subhistories: Subhistories, budget: Budget) -> Judgement:
     choice = subhistories.history.choice
     if isinstance(subhistories.actions.values, States):
         subhistories.actions.values.seconds_left = lambda: budget.left
-    if began_late:
-        subhistories = with_unknown_initial_values(subhistories)
     subhistories = without_unobserved(subhistories)
-    findings = judge(subhistories, budget, numbered=not began_late)
+    findings = judge(subhistories, budget)
     if choice is not None and choice.initial == "any" and subhistories.actions.calls is None:
         findings = _try_initial_values(subhistories, findings)
     confirmed, reasons = skewed.allow_for_skew(subhistories, findings, subhistories.history.skew, budget)
@@ -157,35 +150,49 @@ def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findi
     return findings.instead(isin(np.arange(len(subhistories)), list(orders)), Findings(orders=orders))
 
 
-def _broken_by_early_operation(result: Judgement) -> Bool:
-    """Shape (keys,): the keys that are broken by an operation that may have come before every update."""
+def _as_first_read(result: Judgement, budget: Budget) -> Judgement:
+    """Judges the broken registers again with the initial values that their first reads point to."""
+    subhistories = split_by_key(result.subhistories.history)
+    first = first_reads(subhistories)
+    keys = (first.values != ABSENT) & isin(np.arange(len(subhistories)), list(result.found.broken))
+    if not keys.any():
+        return _as_occupied(result)
+    result, excused = result.read_as(replace(subhistories, initial=first.values), keys, budget)
+    if not excused:
+        return replace(result, assumes=())
+    return _resting_on(first.guess(isin(np.arange(len(subhistories)), excused)), result)
+
+
+def _as_occupied(result: Judgement) -> Judgement:
+    """Doubts the empty start if each broken key was found to exist before any write of it, as by a refused setnx."""
+    subhistories, keys = result.subhistories, list(result.found.broken)
+    a, first_write = subhistories.actions, np.full(len(subhistories), NEVER)
+    np.minimum.at(first_write, subhistories.key[a.effect > ABSENT], a.start[a.effect > ABSENT])
+    found = subhistories.having((a.differs == ABSENT) & (a.end < first_write[subhistories.key]))
+    if not found[keys].all() or subhistories.having(a.equals == ABSENT)[keys].any():
+        return result
+    return replace(
+        result, assumes=(empty_or_occupied(subhistories.history.choice_or_default, subhistories.listed(keys)),)
+    )
+
+
+def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
+    """Judges objects again with any initial state, if an operation breaks them that may precede every update."""
     subhistories, operations = result.subhistories, result.subhistories.history.operations
     keys: Bool = np.zeros(len(subhistories), np.bool_)
-    if subhistories.actions.calls is None:
-        keys[list(result.found.broken)] = True
-        keys &= _may_have_other_initial(of_keys(subhistories, keys))
-        return keys
-    if subhistories.history.model.begins is None:
-        return keys
     changed, changes = first_update_times(subhistories), subhistories.actions.effect != ANY
     for key, broken in result.found.broken.items():
         if subhistories.history.skew is None or operations.start[broken.breaks] <= changed[key]:
             of = subhistories.actions.operation[changes & (subhistories.key == key)]
             own = of[operations.process[of] == operations.process[broken.breaks]]
             keys[key] = not (operations.row[own] < operations.row[broken.breaks]).any()
-    return keys
+    if not keys.any():
+        return result
+    filled = split_by_key(replace(subhistories.history, choice=replace(choice, initial="any")))
+    result, excused = result.read_as(filled, keys, budget)
+    return _resting_on(doubtful(choice, subhistories.listed(excused), None), result) if excused else result
 
 
-def _may_have_other_initial(subhistories: Subhistories) -> Bool:
-    """Shape (keys,): the broken registers for which another initial value might help."""
-    a, first = subhistories.actions, infer_initial_values(subhistories)
-    early = (a.equals != ANY) & (a.start <= first_update_times(subhistories)[subhistories.key])
-    doubtful = (first == ANY) & subhistories.having(
-        early & (a.equals != subhistories.initial[subhistories.key]) & ~expect_failed_writes(subhistories)
-    )
-    if subhistories.history.skew == 0:
-        # Only early reads can see the initial value, so a key that fails without them fails anyway.
-        late = (doubtful & registers.written_once(subhistories))[subhistories.key] & ~early
-        doubtful[list(registers.decide(select_entries(subhistories, late)).broken)] = False
-    other: Bool = np.where(first != ANY, first != subhistories.initial, doubtful)
-    return other
+def _resting_on(guess: Guess, result: Judgement) -> Judgement:
+    """A violation that remains with the most lenient initial values needs no comparison with others."""
+    return replace(result, assumes=(guess.with_alternatives(()) if result.found.broken else guess,))

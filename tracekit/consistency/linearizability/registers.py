@@ -237,9 +237,7 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
     for read in np.flatnonzero(answered).tolist():
         own, operation = int(clusters.cluster[read]), int(then.actions.operation[read])
         writer = int(clusters.writer[own]) if own >= 0 else -1
-        guessed = (
-            writer < 0 and subhistories.history.choice is not None and subhistories.history.choice.initial == "any"
-        )
+        guessed = writer < 0 and subhistories.history.choice_or_default.initial in (None, "any")
         if guessed and subhistories.initial[0] != ABSENT and np.count_nonzero(clusters.cluster == own) == 1:
             # Nobody else read this value, so it is unlikely to be the initial one.
             return subhistories.history.unwritten(operation)

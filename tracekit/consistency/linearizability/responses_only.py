@@ -36,9 +36,8 @@ def judge_without_invocations(execution: Execution, options: Options, judge: Che
         sequential = Statement(Assumed.SESSIONS, "each client makes one call at a time (assumed)")
         return replace(longest, rests_on=(*longest.rests_on, sequential))
     first = shortest.violations[0]
-    finding = first.summary.facts["without_skew"] if isinstance(first.summary, Statement) else first.summary
     why = Statement(Why.EVENTS_MISSING, "But no invocation is recorded, and a slow call may explain it.")
-    reasons = (why.after_finding(finding), *longest.reasons)
+    reasons = (why.after_finding(first.summary), *longest.reasons)
     return replace(longest, certificate=None, reasons=reasons, suspected=(first,), tried=ADVICE)
 
 

@@ -15,6 +15,7 @@ from tracekit.consistency.sessions.order import (
     Constraints,
     SessionKeyIndex,
     constraints_of,
+    could_break,
     cycles,
     missed,
     stale_own_reads,
@@ -25,6 +26,14 @@ from tracekit.results import Violation
 
 METHOD = "constraints on one order of all writes"
 OWN_ORDER = "each client's writes in its own order"
+
+NEEDED = {
+    Axiom.READ_YOUR_WRITES: "no client read a key after writing it",
+    Axiom.MONOTONIC_READS: "no client read a key again after it had read a written value",
+    Axiom.MONOTONIC_WRITES: "no client wrote twice, or none read a key twice",
+    Axiom.WRITES_FOLLOW_READS: "no client wrote after it had read a written value",
+}
+"""What a history lacks if it cannot break a guarantee."""
 
 
 @session_check("session.read-your-writes", METHOD)
@@ -97,6 +106,8 @@ def _judge(
     facts: dict[str, object] = {"constraints": len(constraints.start)}
     if total or len(history.thin_air()):
         return SessionFindings(broken, total, facts=facts)
+    if not could_break(history.sessions, derive(index_of), axioms[-1]):
+        return SessionFindings(facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so nothing could have broken it")
     remark = ""
     if besides is not None:
         both = constraints + constraints_of(history.sessions, derive(index_of), besides)

@@ -152,6 +152,21 @@ def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
     return np.sort(index.entry[reads[stale]])
 
 
+def could_break(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> bool:
+    """Whether some session makes the calls that a guarantee is about, so that other results could break it. O(n)."""
+    reads, done = ~sessions.write, sessions.write & ~sessions.open
+    seen = reads & (sessions.source != INITIAL)
+    if axiom is Axiom.READ_YOUR_WRITES:
+        return bool((reads[index.entry] & (index.previous(done[index.entry]) >= 0)).any())
+    by_session = SessionKeyIndex(np.arange(len(sessions)), sessions.starts[sessions.session])
+    if axiom is Axiom.WRITES_FOLLOW_READS:
+        return bool((sessions.write & (by_session.previous(seen) >= 0)).any())
+    if axiom is Axiom.MONOTONIC_READS:
+        return bool((reads[index.entry] & (index.previous(seen[index.entry]) >= 0)).any())
+    writes_twice = (sessions.write & (by_session.previous(done) >= 0)).any()
+    return bool(writes_twice and (reads[index.entry] & (index.previous(reads[index.entry]) >= 0)).any())
+
+
 def _shows(sessions: Sessions, axiom: Axiom) -> Bool:
     if axiom is Axiom.READ_YOUR_WRITES:
         return sessions.write & ~sessions.open

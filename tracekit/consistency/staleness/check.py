@@ -11,9 +11,10 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration
-from tracekit.consistency.doubts import client_check
+from tracekit.consistency.client_check import client_check
+from tracekit.consistency.examined import why_no_real_time
 from tracekit.consistency.history import BEFORE, GIVE_SKEW, READS_FROM, Tie
-from tracekit.consistency.session_history import SessionFindings, applies, result_of, session_history
+from tracekit.consistency.session_history import SessionFindings, applies, result_of, session_history, why_not
 from tracekit.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -30,7 +31,20 @@ def _declared(execution: Execution) -> bool:
     return bool({VERSIONS, TIME} & set(execution.trace.run.bounds))
 
 
-@client_check("consistency.bounded-staleness", applies, columns=("f", "value"), measured=True, declared=_declared)
+def _why_not(execution: Execution) -> str:
+    if applies(execution) and not _declared(execution):
+        return f"no bound is declared: set {VERSIONS} or {TIME} under bounds in the run's declarations"
+    return why_not(execution)
+
+
+@client_check(
+    "consistency.bounded-staleness",
+    applies,
+    columns=("f", "value"),
+    measured=True,
+    declared=_declared,
+    why_not=_why_not,
+)
 def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     """Reads are at most so many versions, and so long, behind."""
     history, bounds = execution.derive(session_history), execution.trace.run.bounds
@@ -51,6 +65,8 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     ]
     broken += [partial(_describe_stale_read, staleness, at, bounds) for at in over[: options.listed].tolist()]
     total, reasons = len(staleness.early) + len(over), _why_time_unknown(staleness, bounds)
+    if not total and (coarse := why_no_real_time(execution.operations)):
+        reasons = (*reasons, coarse)
     judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
     return result_of(history, judged, "writes certainly between each read and what it returned")
 

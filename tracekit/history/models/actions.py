@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import KW_ONLY, field
 from typing import Protocol
+
+import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
@@ -72,7 +75,10 @@ class Actions:
     values: the meaning of the codes.
     calls: the calls of a model with a step function; None for guarded assignments.
     initial: the code of every object's initial state.
-    given: int64, shape (m,): for guarded assignments, the code of every operation's argument.
+    given: int64, shape (m,): for guarded assignments, the code of the value that each operation tried to store.
+    contradictory: those of the `malformed` operations whose response does not fit their invocation.
+    checked: the operations whose response the model could have refused.
+    unread: the functions that return something which the model does not define.
     """
 
     operation: Int64
@@ -89,3 +95,7 @@ class Actions:
     calls: Calls | None = None
     initial: int = 0
     given: Int64 | None = None
+    _: KW_ONLY
+    contradictory: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
+    checked: Int64 = field(default_factory=lambda: np.empty(0, np.int64))
+    unread: tuple[str, ...] = ()

@@ -12,14 +12,16 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, unique
+from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS, contradicting, yes_and_no
 from tracekit.history.models.values import ABSENT, Values, coded, frozen
 from tracekit.history.operations import Operations, Outcome
 
 _REGISTER = {"read": "read", "get": "read", "write": "write", "put": "write"}
+_CONDITIONAL = _REGISTER | {"cas": "cas", "setnx": "setnx"}
 
 ASSIGNMENTS = (
     Model(
@@ -27,29 +29,32 @@ ASSIGNMENTS = (
         "one value: read, write",
         _REGISTER,
         begins=frozen,
+        empty="nil",
         values="write: the value; read answers it, null before the first write",
     ),
     Model(
         "cas-register",
-        "one value: read, write, compare-and-set",
-        _REGISTER | {"cas": "cas"},
+        "one value: read, write, compare-and-set, setnx",
+        _CONDITIONAL,
         begins=frozen,
-        values="as register; cas: [old,new]",
+        empty="nil",
+        values="as register; cas: [old,new]; setnx: the value; both may return true or false",
     ),
     Model(
         "kv",
-        'a value per key: get, put, append, compare-and-set; an absent key reads as null or as ""',
-        _REGISTER | {"cas": "cas", "append": "append"},
+        'a value per key: get, put, append, delete, cas, setnx; an absent key reads as null or as ""',
+        _CONDITIONAL | {"append": "append", "delete": "delete"},
         keyed=True,
         empty_is_absent=True,
         begins=frozen,
+        empty="nil",
         values="as cas-register, at the key of the column `key`; append: text that goes behind the value",
     ),
 )
 """Smallest first. If several cover a history, they agree on it and the first is used."""
 
-FUNCTIONS = ("read", "write", "cas", "append")
-READ, WRITE, CAS, APPEND = range(4)
+FUNCTIONS = ("read", "write", "cas", "append", "setnx", "delete")
+READ, WRITE, CAS, APPEND, SETNX, DELETE = range(6)
 
 
 def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
@@ -68,32 +73,49 @@ def assignments_of(
     """Encodes every operation as a guarded assignment. O(m), plus a loop over the distinct arguments of `cas`.
 
     Operations that neither change nor constrain the value are dropped: reads without a response, reads of nil under
-    ``nil=any``, and failed operations. Under ``fail=asserts``, a failed `cas` stays and asserts that the value
-    differed.
+    ``nil=any``, and failed operations. A `cas` or `setnx` that returns false asserts that the value was not the
+    expected one. Under ``fail=asserts``, so does one that failed.
     """
-    function = functions_of(operations, model)
-    outcome = operations.outcome
+    function, n = functions_of(operations, model), len(operations)
+    ok, failed = operations.outcome == Outcome.OK, operations.outcome == Outcome.FAIL
     invoked, returned, values = coded(operations)
-    n = len(operations)
     equals, differs, effect, argument = (np.full(n, ANY, np.int64) for _ in range(4))
-    wrong = np.zeros(n, np.bool_)
     # Most recorders repeat the written value in the completion. Use that if the invocation is missing.
-    written = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
-    lost = (operations.invoke < 0) & (written == ABSENT)
-    read = (function == READ) & (outcome == Outcome.OK)
+    given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
+    read = (function == READ) & ok
     equals[read] = returned[read]
-    write = (function == WRITE) & (outcome != Outcome.FAIL)
-    effect[write] = written[write]
-    append = (function == APPEND) & (outcome != Outcome.FAIL)
-    effect[append], argument[append] = COMPUTED, written[append]
-    distinct, of = factorize(written[append])
-    wrong[append] |= ~np.array([values.is_text(int(code)) for code in distinct], np.bool_)[of]
-    cas = (function == CAS) & ((outcome != Outcome.FAIL) | fail_asserts)
-    wrong |= _cas(values, cas, outcome, (written, invoked, returned), (equals, differs, effect))
-    kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | cas
-    wrong &= kept & (outcome != Outcome.FAIL) & ~lost
-    lost &= write | append | ((function == CAS) & (outcome != Outcome.FAIL))
-    wrong |= (function < 0) & (outcome != Outcome.FAIL)
+    write, append, delete = ((function == one) & ~failed for one in (WRITE, APPEND, DELETE))
+    effect[write] = given[write]
+    effect[append], argument[append] = COMPUTED, given[append]
+    distinct, of = factorize(given[append])
+    wrong = (function < 0) & ~failed
+    wrong[append] = ~np.array([values.is_text(int(code)) for code in distinct], np.bool_)[of]
+    contradictory, unread = np.zeros(n, np.bool_), []
+    for name, calls in (("write", write), ("append", append)):
+        unfit, ignored = contradicting(calls & ok, given, returned, values)
+        contradictory |= unfit
+        unread += [name] if ignored else []
+    if delete.any():
+        existed, absent = yes_and_no(delete & ok, given, returned, values)
+        effect[delete & ~absent], equals[absent] = ABSENT, ABSENT
+        if absent.any() or not isin(returned[existed], values.find("true")).any():  # Else true may only acknowledge.
+            differs[existed] = ABSENT
+    lost = (operations.invoke < 0) & (given == ABSENT) & (function >= 0) & (function != READ) & ~delete & ~failed
+    conditional, stored = (function == CAS) | (function == SETNX), given
+    if conditional.any():
+        old, new = _expected_and_new(values, function, given)
+        refused, unfit = _responses(function, ok, given, returned, values)
+        # Without its invocation, a setnx that says yes or no does not show its value.
+        lost |= (operations.invoke < 0) & (function == SETNX) & ok & isin(returned, values.find("true", "1"))
+        refused |= conditional & failed & fail_asserts
+        took, stored = conditional & ~failed & ~refused, np.where(conditional, new, given)
+        # A refused cas whose argument is not a pair constrains nothing, because -1 is ANY.
+        equals[took], effect[took], differs[refused] = old[took], new[took], old[refused]
+        wrong |= took & (old < 0)
+        contradictory |= unfit
+        conditional = took | refused
+    wrong = (wrong | contradictory) & ~lost
+    kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | delete | conditional
     where = np.flatnonzero(kept & ~wrong & ~lost)
     or_equals = np.full(n, ANY, np.int64)
     if model.empty_is_absent and '""' in values.codes:
@@ -114,37 +136,36 @@ def assignments_of(
         np.flatnonzero(lost),
         values,
         initial=began,
-        given=written,
+        given=np.where(function == READ, ANY, stored),
+        contradictory=np.flatnonzero(contradictory & ~lost),
+        checked=where[(((equals != ANY) | (differs != ANY)) & (ok | failed))[where]],
+        unread=tuple(unread),
     )
 
 
-def _cas(
-    values: Values,
-    cas: Bool,
-    outcome: NDArray[np.int8],
-    columns: tuple[Int64, Int64, Int64],
-    out: tuple[Int64, Int64, Int64],
-) -> Bool:
-    """Encodes the compare-and-sets. Returns those whose argument is not a pair, or whose result is invalid."""
-    written, invoked, returned = columns
-    equals, differs, effect = out
-    wrong = np.zeros(len(cas), np.bool_)
-    places = np.flatnonzero(cas)
-    distinct, of = factorize(written[places])
+def _expected_and_new(values: Values, function: NDArray[np.int8], given: Int64) -> tuple[Int64, Int64]:
+    """The value that each cas or setnx expects, and the one that it stores; -1 if the argument of a cas is no pair."""
+    old, new, cas = np.full(len(given), ABSENT), given.copy(), function == CAS
+    distinct, of = factorize(given[cas])
     pairs = np.array([_pair(values, int(code)) for code in distinct], np.int64).reshape(-1, 2)
-    old, new = pairs[of, 0], pairs[of, 1]
-    wrong[places] = old < 0
-    ok = outcome[places] == Outcome.OK
-    true = values.codes.get("true", -1)
-    answer = returned[places]
-    fits = (answer == ABSENT) | (answer == invoked[places]) | (answer == written[places]) | (answer == true)
-    wrong[places] |= ok & ~fits
-    failed = outcome[places] == Outcome.FAIL
-    # A failed cas whose argument is not a pair constrains nothing, because -1 is ANY.
-    equals[places] = np.where(failed, ANY, old)
-    differs[places] = np.where(failed, old, ANY)
-    effect[places] = np.where(failed, ANY, new)
-    return wrong
+    old[cas], new[cas] = pairs[of, 0], pairs[of, 1]
+    return old, new
+
+
+def _responses(
+    function: NDArray[np.int8], ok: Bool, given: Int64, returned: Int64, values: Values
+) -> tuple[Bool, Bool]:
+    """Which calls of cas and setnx returned no, and which returned something that is neither yes nor no."""
+    refused, unfit = np.zeros((2, len(ok)), np.bool_)
+    for one in (CAS, SETNX):
+        calls = ok & (function == one)
+        yes, no = yes_and_no(calls, given, returned, values)
+        yes |= calls & isin(returned, values.find(*ACKNOWLEDGEMENTS))
+        if one == SETNX and yes.any() and not no.any():
+            no = calls & (returned == ABSENT)  # SET with NX returns OK or null.
+        refused |= no
+        unfit |= calls & ~yes & ~no & (returned != ABSENT) & (returned != given)
+    return refused, unfit
 
 
 def _pair(values: Values, code: int) -> tuple[int, int]:

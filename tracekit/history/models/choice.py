@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from collections.abc import Mapping
 from dataclasses import field, replace
 from enum import StrEnum
@@ -20,6 +21,7 @@ from tracekit.base.words import listed
 from tracekit.errors import TracekitError, nearest
 from tracekit.history.canonical import json_text
 from tracekit.history.models.assignments import ASSIGNMENTS
+from tracekit.history.models.commands import COMMANDS, REDIS_NAMES
 from tracekit.history.models.jepsen import JEPSEN
 from tracekit.history.models.model import Fits, Model, Specification
 from tracekit.history.models.objects import OBJECTS
@@ -28,9 +30,10 @@ from tracekit.history.models.user import load, model_of
 from tracekit.history.models.values import coded, frozen
 from tracekit.history.models.workloads import WORKLOADS
 from tracekit.history.operations import Operations, Outcome
+from tracekit.trace.guesses import Guess
 
 MODELS: Mapping[str, Model] = {
-    model.name: model for model in (*ASSIGNMENTS, *OBJECTS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())
+    model.name: model for model in (*ASSIGNMENTS, *OBJECTS, *COMMANDS, *WORKLOADS, *TRANSACTIONS, *JEPSEN.values())
 }
 """Every built-in model by name. Among those that agree on a history, the smallest comes first."""
 
@@ -78,17 +81,28 @@ class Choice:
     @property
     def text(self) -> Statement:
         """The assumption that results list, such as ``model: kv, fail=asserts (declared)``."""
-        chosen = {
-            "fail=asserts": self.fail_asserts,
-            "nil=any": self.nil_any,
-            "revision=asserts": self.revision_asserts,
-        }
-        options = [text for text, on in chosen.items() if on]
-        defaults = self.model.options
-        options += [f"{option}={value}" for option, value in self.settings.items() if value != defaults[option][0]]
-        options += [f"initial={self.initial}"] if self.initial is not None else []
+        described = f"model: {', '.join([self.model.name, *self._options()])}"
+        if self.origin is Chosen.INFERRED:
+            return Guess(Assumed.MODEL, described, self.origin, self.option())
         origin = f"{self.origin} {self.workload}" if self.workload else self.origin
-        return Statement(Assumed.MODEL, f"model: {', '.join([self.model.name, *options])} ({origin})")
+        return Statement(Assumed.MODEL, f"{described} ({origin})")
+
+    def _options(self, **changes: str) -> list[str]:
+        """The options that differ from their defaults, as ``name=value``."""
+        asserted = zip(ASSERTING.items(), (self.fail_asserts, self.nil_any, self.revision_asserts), strict=True)
+        options = dict(option for option, on in asserted if on)
+        options |= {name: value for name, value in self.settings.items() if value != self.model.options[name][0]}
+        options |= {} if self.initial is None else {"initial": self.initial}
+        return [f"{name}={value}" for name, value in (options | changes).items()]
+
+    def spelled(self, **changes: str) -> str:
+        """The text that `parse_model` reads as this choice, with some options changed."""
+        options = ",".join(self._options(**changes))
+        return (self.workload or self.model.name) + (f":{options}" if options else "")
+
+    def option(self, **changes: str) -> str:
+        """The command-line option that asks for `spelled`."""
+        return f"--model {shlex.quote(self.spelled(**changes))}"
 
     @property
     def filled(self) -> bool:
@@ -227,10 +241,16 @@ def choose(operations: Operations, asked: str | Model | None, declared: str | No
 
 
 def fitting_models(operations: Operations) -> list[str]:
-    """The models that fit a history's calls. Of those that agree, only the smallest is listed."""
+    """The models that fit a history's calls. Of those that agree, only the smallest is listed.
+
+    The model redis has the calls of several others, so it is listed only if none of them fits, and if some call has a
+    name that Redis uses.
+    """
     recorded = recorded_functions(operations)
     keyed = operations.key is not None and bool(operations.key.present.any())
     fitting = [m for m in MODELS.values() if m.inferred and recorded and m.knows(recorded) and (m.keyed or not keyed)]
+    if not fitting and recorded & REDIS_NAMES and MODELS["redis"].knows(recorded):
+        return ["redis"]
     fitting = [m for m in fitting if m.name not in {stronger.weaker for stronger in fitting}]
     fitting = [m for m in fitting if len(fitting) == 1 or _answers(operations, m)]
     cells = [m.name for m in fitting if m.make is None][:1]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field
 from typing import Any, Final
 
 from tracekit.history.models.values import shown
@@ -67,6 +67,13 @@ class Specification:
     beside: for some calls, the renaming of other calls that applies if this one occurs in the history.
     foreign: whether a user wrote it, so that a step may never end or may mutate its state.
     anything: the state that represents an unknown initial state. With it, no call is an observer.
+    acknowledged: the calls that the object never refuses, and whose response only acknowledges them.
+    yes_or_no: the calls that may return true or false. The step function gets 1 and 0 as those, and null for a response
+        that repeats the argument.
+    optional_results: the calls that the object never refuses if their response is null.
+    may_repeat: the calls whose responses count as null if all of them repeat their arguments.
+    ignored_results: the calls whose responses always count as null.
+    needs_two: whether the first response only sets the state, so that it takes a second one to compare anything.
     """
 
     initial: Hashable
@@ -82,6 +89,13 @@ class Specification:
     beside: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     foreign: bool = False
     anything: Hashable = None
+    _: KW_ONLY
+    acknowledged: frozenset[str] = frozenset()
+    yes_or_no: frozenset[str] = frozenset()
+    optional_results: frozenset[str] = frozenset()
+    may_repeat: frozenset[str] = frozenset()
+    ignored_results: frozenset[str] = frozenset()
+    needs_two: bool = False
 
 
 @dataclass(frozen=True)
@@ -104,6 +118,7 @@ class Model:
     inferred: whether the calls alone are enough to infer this model.
     valued: whether calls have values. If not, a history needs no column `value`.
     values: the description of arguments and results for users.
+    empty: the VALUE of ``initial=VALUE`` that is the default, if there is one.
     """
 
     name: str
@@ -119,6 +134,7 @@ class Model:
     inferred: bool = True
     valued: bool = True
     values: str = ""
+    empty: str = field(default="", kw_only=True)
 
     def canonical(self, recorded: str) -> str | None:
         """The model's name for a call; None if it has no such call."""

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import Any
 
 from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification, Unknown
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS
 from tracekit.history.models.values import Record, shown
 
 REST = "\0rest"
@@ -58,16 +60,50 @@ def _integer(value: Any) -> int:
     return int(value)
 
 
-def _counter(state: int | None, f: str, argument: Any, answer: Any) -> Any:
-    """The state None means unknown, and the next read determines it."""
-    if f == "read" and answer is not UNKNOWN and state in (None, answer):
-        return answer
-    if f == "read":
-        return state if answer is UNKNOWN else Refused(f"the counter was {state}")
-    if state is None:
-        return None
-    by = 1 if argument is None else argument
-    return state - by if f == "decrement" else state + by
+COUNTING = {
+    **dict.fromkeys(("increment", "inc", "incr", "incrby"), "increment"),
+    **dict.fromkeys(("decrement", "dec", "decr", "decrby"), "decrement"),
+}
+"""The names of the calls that change a number."""
+
+_UPDATES = frozenset({"add", "increment", "decrement"})
+
+
+def _counter(state: Any, f: str, argument: Any, answer: Any, *, returns: tuple[str, ...]) -> Any:
+    """The state is the count, or None if that is unknown.
+
+    returns: which counts an update may return, ``new`` or ``old``. A counter keeps to one of them, so from its first
+        such response on, the state is the pair of the count and that choice.
+    """
+    count, *chosen = state if isinstance(state, tuple) else (state,)
+    by = 0 if f == "read" else (1 if argument is None else argument) * (-1 if f == "decrement" else 1)
+    if f == "read" and answer is not UNKNOWN:
+        if count not in (None, answer):
+            return Refused(f"the counter was {count}")
+        return (answer, *chosen) if chosen else answer
+    if not _number(answer) or not returns:
+        after = None if count is None else count + by
+        return (after, *chosen) if chosen else after
+    before = {kind: answer - by if kind == "new" else answer for kind in chosen or returns}
+    states = [(old + by, kind) for kind, old in before.items() if count in (None, old)]
+    return states or Refused(f"the counter was {count} before it")
+
+
+def _counters(options: Mapping[str, str]) -> Specification:
+    option = options["returns"]
+    returns = {"new": ("new",), "old": ("old",), "nothing": ()}.get(option, ("new", "old"))
+    return Specification(
+        0, partial(_counter, returns=returns), frozenset({"read"}), _UPDATES,
+        {"add": _number, "increment": _number_or_null, "decrement": _number_or_null},
+        {"read": _number, **dict.fromkeys(_UPDATES if returns else (), _count_or_acknowledgement)},
+        lambda state: shown(state[0] if isinstance(state, tuple) else state),
+        optional_results=_UPDATES, may_repeat=_UPDATES if option == "auto" else frozenset(),
+        ignored_results=frozenset() if returns else _UPDATES,
+    )  # fmt: skip
+
+
+def _count_or_acknowledgement(value: Any) -> bool:
+    return _number_or_null(value) or shown(value) in ACKNOWLEDGEMENTS
 
 
 def _tuple(value: Any) -> tuple[Any, ...]:
@@ -149,7 +185,9 @@ def _queue(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
 def _queues(options: Mapping[str, str]) -> Specification:
     refusing = frozenset({"dequeue"} if options["fail"] == "empty" else ())
     observers, argued = frozenset({"peek"}), frozenset({"enqueue"})
-    return Specification((), _queue, observers, argued, describe=_list, anything=(REST,), refusing=refusing)
+    return Specification(
+        (), _queue, observers, argued, describe=_list, anything=(REST,), refusing=refusing, acknowledged=argued
+    )
 
 
 def _stack(state: tuple[Any, ...], f: str, argument: Any, answer: Any) -> Any:
@@ -178,7 +216,10 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
         return state if f == "peek" else (state[:-1] if largest else state[1:])
 
     answers = dict.fromkeys(("poll", "peek"), _number_or_null)
-    return Specification((), step, frozenset({"peek"}), frozenset({"insert"}), {"insert": _number}, answers, _list)
+    insert = frozenset({"insert"})
+    return Specification(
+        (), step, frozenset({"peek"}), insert, {"insert": _number}, answers, _list, acknowledged=insert
+    )
 
 
 def _semaphore(options: Mapping[str, str]) -> Specification:
@@ -191,6 +232,8 @@ def _semaphore(options: Mapping[str, str]) -> Specification:
                 return taken if taken == permits else Refused(f"{permits - taken} of {permits} permits were free")
             free = taken < permits
             return taken + 1 if free else (taken if answer is UNKNOWN else Refused(_held(permits)))
+        if answer is False:  # The caller did not hold it, which says nothing about the others.
+            return taken
         if taken:
             return taken - 1
         return taken if answer is UNKNOWN else Refused("nobody held it")
@@ -262,7 +305,8 @@ def _log(answers: Iterable[Any]) -> Specification:
         return _list(members[::-1])
 
     answers = {"read": _list_or_null}
-    return Specification(0, step, frozenset({"read"}), frozenset({"append"}), {}, answers, describe, _log)
+    append = frozenset({"append"})
+    return Specification(0, step, frozenset({"read"}), append, {}, answers, describe, _log, acknowledged=append)
 
 
 UNSEEN = -1
@@ -281,16 +325,14 @@ OBJECTS = (
     Model(
         "counter",
         "a number, 0 at first: inc, dec, add, read",
-        _names("read", "add", "increment", "decrement", get="read", inc="increment", dec="decrement"),
+        _names("read", "add", get="read", **COUNTING),
         keyed=True,
-        make=_fixed(
-            Specification(
-                0, _counter, frozenset({"read"}), frozenset({"add", "increment", "decrement"}),
-                {"add": _number, "increment": _number_or_null, "decrement": _number_or_null}, {"read": _number},
-            )
-        ),
+        options={"returns": ("auto", "count", "new", "old", "nothing")},
+        make=_counters,
         begins=_integer,
-        values="inc and dec: null (by 1) or a whole number; add: a whole number; read answers the number",
+        empty="0",
+        values="inc and dec: null (by 1) or a whole number; add: a whole number; they may return the new or the old"
+        " count; read returns the number",
     ),
     Model(
         "set",
@@ -302,10 +344,12 @@ OBJECTS = (
                 frozenset(), _set, frozenset({"read", "contains"}), frozenset({"add", "remove", "contains"}),
                 {}, {"read": _list_or_null, "contains": _flag},
                 lambda state: _list(sorted(state[0] if isinstance(state, tuple) else state, key=str)),
-                anything=(frozenset(), frozenset()),
+                anything=(frozenset(), frozenset()), yes_or_no=frozenset({"add", "remove", "contains"}),
+                optional_results=frozenset({"add", "remove"}),
             )
         ),
         begins=_members,
+        empty="[]",
         values="the member; contains answers true or false; add and remove may answer whether they changed the set; "
         "read answers the list of members in any order",
     ),
@@ -318,6 +362,7 @@ OBJECTS = (
         make=_queues,
         weaker="bag",
         begins=_tuple,
+        empty="[]",
         values="enqueue: the member; dequeue and peek answer it, or null where the queue was empty",
     ),
     Model(
@@ -326,7 +371,10 @@ OBJECTS = (
         _names("push", "pop", "peek", top="peek"),
         keyed=True,
         make=_fixed(
-            Specification((), _stack, frozenset({"peek"}), frozenset({"push"}), describe=lambda s: _list(s[::-1]))
+            Specification(
+                (), _stack, frozenset({"peek"}), frozenset({"push"}), describe=lambda s: _list(s[::-1]),
+                acknowledged=frozenset({"push"}),
+            )
         ),
         values="push: the member; pop and peek answer it, or null where the stack was empty",
     ),
@@ -367,10 +415,11 @@ OBJECTS = (
         make=_fixed(
             Specification(
                 Record(), _multi_register, frozenset({"read"}), frozenset({"write"}), {"write": _record},
-                {"read": _record}, anything=Record({REST: True}),
+                {"read": _record}, anything=Record({REST: True}), acknowledged=frozenset({"write"}),
             )
         ),
         begins=_registers,
+        empty="{}",
         inferred=False,
         values='write: an object {"x":1,"y":2}; read answers one; a register that nobody wrote is null',
     ),

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
 from tracekit.history.models.alarm import OutOfTime, time_limit
 from tracekit.history.models.model import UNKNOWN, Fits, Model, Refused, Specification
+from tracekit.history.models.responses import ACKNOWLEDGEMENTS, all_repeat, contradicting, yes_and_no
 from tracekit.history.models.values import ABSENT, Values, coded, compared_by_identity, shown, written
 from tracekit.history.operations import Operations, Outcome
 
@@ -169,10 +170,18 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.refusing)
     outcome, returned = np.where(empty, Outcome.OK, outcome), np.where(empty, ABSENT, returned)
-    answered = np.where(outcome == Outcome.OK, returned, UNANSWERED)
+    ok, masks = outcome == Outcome.OK, {name: function == place for place, name in enumerate(functions)}
+    returned, values = _plain_results(specification, masks, ok, given, returned, values)
+    answered = np.where(ok, returned, UNANSWERED)
     happened = outcome != Outcome.FAIL
     observer, argued = (_among(function, functions, some) for some in (specification.observers, specification.argued))
     wrong = happened & (function < 0)
+    contradictory, unread = np.zeros(n, np.bool_), []
+    for name in sorted(specification.acknowledged & masks.keys()):
+        unfit, ignored = contradicting(masks[name] & ok, given, returned, values)
+        contradictory |= unfit
+        unread += [name] if ignored else []
+    wrong |= contradictory
     for name, fits in specification.arguments.items():
         asked = happened & ((given != ABSENT) | (operations.invoke >= 0)) & (function == _place(functions, name))
         wrong |= _has_wrong_type(given, asked, fits, values)
@@ -190,6 +199,9 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
         specification = specification.narrowed(
             values.value(code) for code in returned_by.tolist() if code != UNANSWERED
         )
+    checked = ok & ~wrong & ~lost & ~_among(function, functions, specification.acknowledged)
+    silent = isin(returned, [ABSENT, *(() if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS))])
+    checked &= ~(silent & _among(function, functions, specification.optional_results))
     anything = np.full(len(kept), ANY, np.int64)
     return Actions(
         operation=kept,
@@ -204,7 +216,28 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
         lost=np.flatnonzero(lost),
         values=States(model.name, specification, functions, values, distinct),
         calls=Calls(triples[:, 0], triples[:, 1], triples[:, 2], functions, values),
+        contradictory=np.flatnonzero(contradictory),
+        checked=np.flatnonzero(checked)[int(specification.needs_two) :],
+        unread=tuple(unread),
     )
+
+
+def _plain_results(
+    specification: Specification, masks: Mapping[str, Bool], ok: Bool, given: Int64, returned: Int64, values: Values
+) -> tuple[Int64, Values]:
+    """The results as the step function gets them; see `Specification.yes_or_no` and `Specification.may_repeat`."""
+    for name in sorted((specification.may_repeat | specification.ignored_results) & masks.keys()):
+        if name in specification.ignored_results or all_repeat(masks[name] & ok, given, returned):
+            returned = np.where(masks[name], ABSENT, returned)
+    for name in sorted(specification.yes_or_no & masks.keys()):
+        calls = masks[name] & ok
+        yes, no = yes_and_no(calls, given, returned, values)
+        if name not in specification.observers:
+            returned = np.where(calls, ABSENT, returned)
+        if yes.any() or no.any():
+            values = values.as_texts()
+            returned = np.where(yes, values.code("true"), np.where(no, values.code("false"), returned))
+    return returned, values
 
 
 def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> NDArray[np.bool_]:

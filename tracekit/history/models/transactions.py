@@ -15,7 +15,7 @@ TRANSACTIONS = (
     ),
     Model(
         "rw-register", "transactions over registers, sets and counters: r, w, scan (tracekit explain isolation)", {},
-        keyed=True, options=KEYS, begins=lambda value: value, inferred=False,
+        keyed=True, options=KEYS, begins=lambda value: value, inferred=False, empty="nil",
         values='txn: the steps, as [["r","x",1],["w","x",2]]; a plain read or write is a transaction of one step',
     ),
 )  # fmt: skip

@@ -119,6 +119,22 @@ class Values:
             self.texts.append(text)
         return code
 
+    def find(self, *texts: str) -> list[int]:
+        """The codes of those canonical JSON strings that occur."""
+        if self.numbers is None:
+            return [self.codes[text] for text in texts if text in self.codes]
+        wanted = [int(text) for text in texts if text.lstrip("-").isdecimal()]
+        if isinstance(self.numbers, range):
+            return [number + 1 for number in wanted if number in self.numbers]
+        return [int(place) + 1 for number in wanted for place in np.flatnonzero(np.asarray(self.numbers) == number)]
+
+    def as_texts(self) -> Values:
+        """The same codes in a dictionary to which any value can be added."""
+        if self.numbers is None:
+            return self
+        texts = ["null", *map(str, self.numbers)]
+        return Values(texts, {text: code for code, text in enumerate(texts)})
+
     def with_text(self, text: str) -> tuple[Values, int]:
         """A dictionary that also has one more value, and the code of that value."""
         if text == "null":

@@ -50,7 +50,7 @@ def _bags(options: Mapping[str, str]) -> Specification:
         ((), ()), _bag, frozenset({"peek"}), frozenset({"enqueue", "ack", "nack"}), {}, {"drain": _list_or_null},
         lambda state: _list((*state[0], *state[1])), drained={"drain": "dequeue"},
         beside={"ack": {"dequeue": "receive"}, "nack": {"dequeue": "receive"}},
-        refusing=frozenset({"dequeue"} if options["fail"] == "empty" else ()),
+        refusing=frozenset({"dequeue"} if options["fail"] == "empty" else ()), acknowledged=frozenset({"enqueue"}),
     )  # fmt: skip
 
 
@@ -80,6 +80,8 @@ def _banks(options: Mapping[str, str]) -> Specification:
         None,
         _balances if options["overdraft"] == "allowed" else _balances_without_overdraft,
         answers={"read": _accounts},
+        optional_results=frozenset({"transfer"}),
+        ignored_results=frozenset({"transfer"}),
     )
 
 
@@ -105,7 +107,9 @@ WORKLOADS = (
         "unique-ids",
         "ids, each given once: generate",
         {"generate": "generate"},
-        make=lambda options: Specification(False, _unique_id, answers={"generate": lambda value: value is not None}),
+        make=lambda options: Specification(
+            False, _unique_id, answers={"generate": lambda value: value is not None}, needs_two=True
+        ),
         by_answer=True,
         values="generate answers the id",
     ),

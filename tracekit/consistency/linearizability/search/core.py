@@ -148,7 +148,7 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
     a = subhistories.actions
     gaps = int((~chosen).sum()) + 1
     places = np.flatnonzero(chosen)
-    rows = np.stack([a.equals, a.or_equals, a.effect], axis=1)[places]
+    rows = np.stack([a.equals, a.or_equals, a.differs, a.effect], axis=1)[places]
     _, kind = np.unique(rows, axis=0, return_inverse=True)
     kind = kind.reshape(-1)
     order = order_by(kind)

@@ -1,0 +1,51 @@
+"""Why a history gave a check nothing to compare. A check that could not have failed does not pass."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import count
+from tracekit.history.operations import BEGINNING, Operations, Outcome
+
+MILLISECOND, MINUTE = 10**6, 60 * 10**9
+
+FINER_TIMES = "record finer times, or an index that counts the events in order"
+
+
+def nothing_examined(sentence: str) -> Statement:
+    """The reason that a check made no comparison which could have come out wrong."""
+    return Statement(Why.NOTHING_EXAMINED, sentence)
+
+
+def why_no_response(operations: Operations, otherwise: str) -> Statement:
+    """The reason for a check that found no response to judge. otherwise: the reason if some operations succeeded."""
+    failed, total = int((operations.outcome == Outcome.FAIL).sum()), len(operations)
+    if (operations.outcome == Outcome.OK).any():
+        return nothing_examined(otherwise)
+    if not failed:
+        return nothing_examined("no operation was answered, so nothing says what the system did")
+    unknown = f", and the outcome of {total - failed:,} is unknown" if failed < total else ""
+    return nothing_examined(f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked")
+
+
+def why_no_real_time(operations: Operations) -> Statement | None:
+    """The reason if the times are so coarse that all calls of several clients are concurrent. O(m).
+
+    Calls that really overlap are no such case. Times count as coarse if three or more calls share one instant, if they
+    are whole minutes, or if they are whole milliseconds and most calls take no time.
+    """
+    done = (operations.outcome == Outcome.OK) & (operations.start != BEGINNING)
+    start, end, process = operations.start[done], operations.end[done], operations.process[done]
+    timed = operations.real_time.column in ("time_ns", "true_time_ns")
+    if not timed or not len(start) or end.min() < start.max() or (process == process[0]).all():
+        return None
+    instant = np.count_nonzero(start == end)
+    minutes = any(times.any() and not (times % MINUTE).any() for times in (start, end))
+    milliseconds = 2 * instant > len(start) and start.any() and not (start % MILLISECOND).any()
+    equal = instant == len(start) and len(start) > 2
+    if not (equal or minutes or milliseconds):
+        return None
+    return nothing_examined(
+        f"the times are too coarse to order any two of the {count(len(start), 'call')}, so a stale read would not show"
+    )

@@ -1,0 +1,52 @@
+"""What the responses of updates mean. Recorders differ, so it is decided for each function from all of its calls.
+
+A response may be missing, repeat the argument (as Jepsen's do), acknowledge the call, or say yes or no. Every function
+here takes the codes of one column of `Values`, and a mask of the successful calls of one function.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.history.models.values import ABSENT, Values
+
+ACKNOWLEDGEMENTS = ("true", '"ok"', '"OK"', '"Ok"', "ok", "OK", '"STORED"', '"success"')
+"""Responses that say no more than the outcome does."""
+
+
+def all_repeat(calls: Bool, given: Int64, returned: Int64) -> bool:
+    """Whether every recorded response repeats its argument."""
+    return not (calls & (returned != given) & (returned != ABSENT)).any()
+
+
+def contradicting(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, bool]:
+    """For calls that only need an acknowledgement: those whose response does not fit, and whether any is left unread.
+
+    A response does not fit if it is false, or if it names another value although the recorder repeats arguments. If
+    most responses name another value, they are something that the model does not define, such as a version or a length.
+    """
+    other = calls & (returned != given) & (returned != ABSENT)
+    if not other.any():
+        return other, False
+    other &= ~isin(returned, values.find(*ACKNOWLEDGEMENTS))
+    refused = other & isin(returned, values.find("false"))
+    if are_exceptions(other & ~refused, calls & (returned == given) & (returned != ABSENT)):
+        return other, False
+    return refused, True
+
+
+def are_exceptions(other: Bool, repeating: Bool) -> bool:
+    """Whether the responses that name another value are too few to be the recorder's habit."""
+    return int(np.count_nonzero(other)) <= max(int(np.count_nonzero(repeating)), 1)
+
+
+def yes_and_no(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, Bool]:
+    """For calls that may say whether they changed anything: those that say yes (true or 1), and no (false or 0)."""
+    if all_repeat(calls, given, returned):
+        return np.zeros_like(calls), np.zeros_like(calls)
+    yes, no = (calls & isin(returned, values.find(*texts)) for texts in (("true", "1"), ("false", "0")))
+    if (calls & ~yes & ~no & (returned == given) & (returned != ABSENT)).any():
+        # The recorder repeats arguments, so a 0 or a 1 is one of them.
+        return yes & (returned != given), no & (returned != given)
+    return yes, no
