@@ -11,6 +11,7 @@ import pytest
 from tests.mappings.drafts.logs import run
 from tests.mappings.tables import CALLS, HEADER, check, mapping
 from tracekit.errors import TracekitError
+from tracekit.inputs.reading import read_trace
 from tracekit.trace.guesses import guesses_among
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -149,3 +150,11 @@ def test_logs_on_both_sides_of_midnight_are_one_run() -> None:
     Path("a.log").write_text("23:59:58.100 became candidate in term 4\n23:59:58.200 became leader in term 4\n")
     Path("b.log").write_text("00:00:01.100 became candidate in term 4\n00:00:01.200 became leader in term 4\n")
     assert "both led term 4" in run("analyze a.log b.log --from infer")
+
+
+def test_a_built_in_reader_keeps_the_order_of_lines_when_summer_time_ends() -> None:
+    context = "00-5b8efff798038103d269b633813fc60c-eee19b7ec3c1b174-01"
+    times = ("02:59:58", "02:59:59", "02:00:01")
+    Path("shop.log").write_text("".join(f"2026-10-25 {time} step {k} {context}\n" for k, time in enumerate(times)))
+    trace = read_trace("shop.log")
+    assert [trace.fields(row)["line"] for row in range(3)] == [1, 2, 3]

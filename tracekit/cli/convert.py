@@ -62,15 +62,22 @@ def command(
     around: str | None,
 ) -> None:
     """Convert logs into another format. Several inputs are joined as the logs of one run."""
+    from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
     from tracekit.inputs.paths import find_files
     from tracekit.trace.output import same_file
 
     if infer:
+        from tracekit.formats.text import head_of
+        from tracekit.inputs.reading import own_reader
         from tracekit.mappings.drafts.infer import draft
 
         click.echo(draft([Path(source) for source in sources]).text, nl=False)
         click.echo("note: this mapping is a guess. Read it before you rely on a verdict.", err=True)
+        if (first := Path(sources[0])).is_file() and (known := own_reader(first, head_of(first))):
+            click.echo(
+                clean(f"note: {first} needs no mapping: tracekit reads it as {known}, without --from."), err=True
+            )
         return
     if not output:
         raise click.UsageError("Missing option '-o' / '--output'.")
@@ -85,6 +92,12 @@ def command(
             want="--to mermaid, dot, graphml or perfetto", help="a part of a run may show false violations",
         )  # fmt: skip
     trace = read_one(sources, format_names)
+    if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
+        from tracekit.mappings.guessing import with_open_questions
+
+        trace, questions = with_open_questions(trace)
+        for question in questions:
+            click.echo(clean(f"open question: {question}"), err=True)
     events = f"{count(len(trace), 'event')} of {count(len(trace.processes), 'process')}"
     with status(f"writing {output}"):
         if export.window is not None and (where or around):

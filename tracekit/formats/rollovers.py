@@ -103,6 +103,12 @@ def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
     return None
 
 
+def without_summer_time(times: Int64, process: Codes) -> Int64:
+    """Returns local times with dates as a clock would show them that stays on summer time."""
+    hour = repeated_hour(times, has_year=True)
+    return times if hour is None else times + in_winter_time(times, process, hour) * HOUR
+
+
 def _repeats_earlier_times(times: Int64, row: int) -> bool:
     """Whether the step after a row leads back to where the log began, as it does in concatenated logs."""
     return bool(abs(times[row + 1] - times[0]) < times[row + 1] + HOUR - times[row])

@@ -36,6 +36,7 @@ def time_range(log: Trace) -> tuple[int, int] | None:
 
 def align(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs, each moved to the day or year that is nearest to the others."""
+    logs = _with_largest_error(logs)
     if len(logs) < 2 or not any(_fact(log, "period_ns") or _fact(log, "local_times") for log in logs):
         return list(logs)
     hour = next((hour for log in logs if (hour := _fact(log, "repeated_hour"))), None)
@@ -50,6 +51,20 @@ def align(logs: Sequence[Trace]) -> list[Trace]:
     return [
         _beside(log, ranges[log], periods[log], fixed, ranges[fixed]) if log in ranges and log is not fixed else log
         for log in logs
+    ]
+
+
+def _with_largest_error(logs: Sequence[Trace]) -> Sequence[Trace]:
+    """Gives all logs the bound of the one whose computed times are least exact, since a run has only one bound."""
+    errors = [_fact(log, "error_ns") or 0 for log in logs]
+    largest = max(errors, default=0)
+
+    def widen(log: Trace) -> Trace:
+        bound = log.run.bounds.get("skew_ns", 0) - (_fact(log, "error_ns") or 0) + largest
+        return replace(log, run=replace(log.run, bounds={**log.run.bounds, "skew_ns": bound}))
+
+    return [
+        in_every_reading(widen, log) if 0 < error < largest else log for log, error in zip(logs, errors, strict=True)
     ]
 
 
@@ -107,6 +122,7 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
                 f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}", evidence,
                 f"give each log a mapping with its own {line}", partial(_shifted, log, ns),
             )],
+            mapping=name,
         )
         for ns, (evidence, line) in moves.items()
     ]  # fmt: skip

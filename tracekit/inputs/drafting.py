@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.text import head_of, is_binary
-from tracekit.inputs.reading import INFER, Drafted, Reader, is_pipe, spooled
+from tracekit.inputs.reading import INFER, Drafted, Reader, is_pipe, own_reader, spooled
 from tracekit.mappings.drafts.infer import by_kind, draft
 from tracekit.trace.trace import Trace
 
@@ -29,9 +29,9 @@ def drafted_readers(
         chosen: dict[Path, Sequence[str]] = {}
         if named:
             chosen = {file: named for file in files.values() if _can_read(file, named, read)}
-        logs = [file for file in files.values() if file not in chosen and _is_text(file)]
+        logs = [file for file in files.values() if file not in chosen and _needs_draft(file)]
         for alike in [] if separate else by_kind(logs):
-            with suppress(TracekitError):  # reading each file on its own gives the error, or finds a known format
+            with suppress(TracekitError):  # reading each file on its own gives it a draft, or an error
                 chosen |= dict.fromkeys(alike, (Drafted(draft(alike)),))
         for path, file in files.items():
             yield path, partial(_read, Path(path), file, chosen.get(file, (INFER,)), read)
@@ -50,9 +50,9 @@ def _can_read(file: Path, formats: Sequence[str], read: Reader) -> bool:
     return True
 
 
-def _is_text(file: Path) -> bool:
+def _needs_draft(file: Path) -> bool:
     try:
         head = head_of(file)
     except OSError:
         return False
-    return bool(head) and not is_binary(head)
+    return bool(head) and not is_binary(head) and not own_reader(file, head)

@@ -159,19 +159,20 @@ def _read_with_best_format(path: Path, formats: Sequence[str], progress: Progres
 
 
 def _read_as_drafted(path: Path, head: bytes, drafted: Draft | None) -> list[Trace]:
-    """Reads a log with a drafted mapping. If no check could use it, a reader that knows the format takes over."""
+    """Reads a log with a drafted mapping, unless a reader knows its format and so needs no guesses."""
     from tracekit.mappings.drafts.infer import draft
     from tracekit.mappings.mapped import read_with
 
-    is_known = any(known.can_read(path, head[:HEAD]) and not known.fallback for known in formats().values())
-    try:
-        drafted = drafted or draft([path])
-    except TracekitError:
-        if head and not is_known:
-            raise
-    if drafted is None or (is_known and not drafted.checkable):
+    if not head or (drafted is None and own_reader(path, head)):
         return _recognise(path, head).read(path)
-    return [read_with(path, drafted.mapping)]
+    return [read_with(path, (drafted or draft([path])).mapping)]
+
+
+def own_reader(path: Path, head: bytes) -> str | None:
+    """Names the format that recognises a file. Plain tables and JSON Lines do not count: anyone's log may fit them."""
+    fitting = [known.name for known in formats().values() if not known.fallback and known.can_read(path, head[:HEAD])]
+    generic = ("tracekit-csv", "tracekit-jsonl", *(["jepsen-edn"] if b'"process"' in head[:HEAD] else []))
+    return next((name for name in fitting if name not in generic), None)
 
 
 def is_pipe(path: Path) -> bool:

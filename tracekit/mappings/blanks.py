@@ -84,8 +84,9 @@ class Blanks:
         kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
         strange = [word for word in outcome.labels if word.lower() not in OUTCOMES and not TROUBLE.search(word)]
         if strange := [word for word in strange if word not in KINDS]:
-            reason = f"the outcome is not known: translate it with `values` under `outcome` in {self.mapping.title}"
-            self._reject(outcome.among(strange) & calls, reason)
+            reason = f"the outcome is not understood; give `outcome` its meaning in {self.mapping.title}"
+            ended = columns.get("end", columns.get("duration", outcome)).present
+            self._reject(outcome.among(strange) & calls & ended, reason)
         blank = ~outcome.present & calls
         kinds = _as_info(kinds, blank & self.presence["outcome"].found)  # it has no translation
         self._guess_success(columns, kinds, blank & ~kinds.present & self.presence["outcome"].applies)

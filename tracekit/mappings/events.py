@@ -12,6 +12,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
@@ -25,6 +26,7 @@ from tracekit.trace.schema import KINDS
 
 CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
 """Matches the names of processes, and of their columns, that make one call at a time."""
+THREAD = re.compile(r"(?i)\[ *(?:main|[\w-]{0,40}thread[\w-]{0,40}) *\]")
 INVOKED, ANSWERED = ("process", "f", "key"), ("argument", "answer", "outcome", "start", "end", "duration")
 
 
@@ -102,7 +104,8 @@ def operations_as_events(
         rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
     events = _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
-    assumed = [f"an operation's time computed from its duration: exact to {duration(error_ns)}"] * (error_ns > 0)
+    sentence = f"an operation's time computed from its duration: exact to {duration(error_ns)}"
+    assumed = [Statement(Assumed.READER, sentence, error_ns=error_ns)] if error_ns else []
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
 
 
@@ -137,7 +140,9 @@ def _one_after_another(
             "a process makes several calls at once", "nothing shows that a process is a single client",
             "sequential = false", sequential=False,
         )  # fmt: skip
-        is_doubtful = mapping.drafted and not any(map(CLIENT.search, names))
+        is_doubtful = (
+            mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.texts[0].as_py())
+        )
         chosen = "a process's calls that overlap only by the rounding of their times follow each other"
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
     earlier, later = rows[:-1][small], rows[1:][small]

@@ -9,7 +9,7 @@ from typing import Any
 
 from tracekit.base.statements import Assumed
 from tracekit.mappings.mapping import MappingFile, OtherReading, Source
-from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
 
 CONFIRM = "delete the line `drafted = true`"
@@ -30,7 +30,8 @@ class Guesses:
 
         The wording must not depend on the log, so that the logs of a run share one guess.
         """
-        self.made.append(Guess(Assumed.READER, chosen, evidence, self._advice(f"write {line}"), others, **facts))
+        declare = self._advice(f"write {line}")
+        self.made.append(Guess(Assumed.READER, chosen, evidence, declare, others, mapping=self.mapping.title, **facts))
 
     def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
         """Returns the reading in which some fields of the mapping are changed, as `line` changes them."""
@@ -78,6 +79,22 @@ class Guesses:
 
     def _advice(self, step: str) -> str:
         return f"in {self.mapping.title}, {step}"
+
+
+def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
+    """Turns the other readings of a mapping into questions, and returns these too.
+
+    A converted file stores questions. It cannot store readings, because trying one needs the original log.
+    """
+    questions = {
+        f"{guess.chosen}, but {other.evidence}. If that is right, {guess.declare} and convert again.": other
+        for guess in guesses_among(trace.inferred)
+        if "mapping" in guess.facts
+        for other in guess.alternatives
+    }
+    unsure, unread = ([text for text, other in questions.items() if v in other.reverses] for v in (VIOLATION, PASS))
+    run = replace(trace.run, unsure=(*trace.run.unsure, *unsure), unread=(*trace.run.unread, *unread))
+    return replace(trace, run=run) if questions else trace, list(questions)
 
 
 def _describe(source: Source) -> str:

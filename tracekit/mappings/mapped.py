@@ -35,13 +35,14 @@ from tracekit.formats.values import Values, are_int64, integers, label, number_o
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks
 from tracekit.history.canonical import json_text
 from tracekit.mappings.blanks import Blanks, Presence
+from tracekit.mappings.damage import without_damaged
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
 from tracekit.mappings.rows import Table, read_table
 from tracekit.mappings.templates import UNFITTED
 from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
-from tracekit.mappings.unmapped import close_account, keep_understood, only_calls
+from tracekit.mappings.unmapped import close_account, keep_understood, only_calls, require_events
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
 from tracekit.trace.join import index_from_line_order
@@ -82,6 +83,9 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
                 "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
                 help="look at its `ignore` and `only`",
             )  # fmt: skip
+        if mapping.drafted:
+            require_events(path, mapping, table, plain)
+            table = without_damaged(table, rejects)
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         guesses = Guesses(mapping, partial(read_with, path, data=data))

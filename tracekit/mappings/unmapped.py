@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger, Messages, sample
-from tracekit.formats.text import BROKEN_JSON, Clues
+from tracekit.formats.text import BROKEN_JSON, Clues, first_line
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
 from tracekit.mappings.mapping import LIBRARY, MappingFile, Source
@@ -35,6 +37,24 @@ def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledg
     trace = ledger.close(trace, Clues(suspect=suspect, by_words=True, dismissed=mapping.harmless), rows=())
     is_users = not mapping.drafted and mapping.path.parent != LIBRARY
     return table.comparisons.add_notes(trace, ledger.reader) if is_users else trace
+
+
+def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) -> None:
+    """Raises TracekitError TK201 if a draft finds no event in a log. One with nothing but chatter may be skipped."""
+    calls = [name for source in mapping.sources if source.target == "f" for name in source.paths]
+    if len(table) and (not calls or any(table.column(name).present.any() for name in calls)):
+        return
+    from tracekit.formats.words import WORDS, split_words
+
+    verbs = {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
+    account, _ = Ledger("", "", data).settle(Clues(by_words=True))
+    suspect = next((s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None)
+    raise TracekitError(
+        "TK201", "the draft understands no line of the file" if suspect else "no line of the file looks like an event",
+        at=str(path), found=suspect.example if suspect else first_line(data),
+        help="draft a mapping for this file alone, and give --from once for each mapping",
+        kind=None if suspect else ErrorKind.ALL_IGNORED,
+    )  # fmt: skip
 
 
 def only_calls(

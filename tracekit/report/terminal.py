@@ -13,6 +13,7 @@ from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import tally
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict
+from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import SkipKind, skip_kind
 
 WIDTH = 100
@@ -238,13 +239,20 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     if result.broken_assumptions:
         blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
     blocks.append(
-        _labelled_block("ASSUMES", ["; ".join(result.rests_on) or "nothing but the events themselves"], width)
+        _labelled_block("ASSUMES", ["; ".join(_assumptions(result)) or "nothing but the events themselves"], width)
     )
     if verbose and result.not_checked:
         blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again:
         blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
     return "\n".join(blocks)
+
+
+def _assumptions(result: Result) -> list[str]:
+    """What the verdicts assume, with the choices of a draft in one phrase."""
+    drafted = {guess: guess.chosen for guess in guesses_among(result.rests_on) if "drafted" in guess.facts}
+    others = [phrase for phrase in result.rests_on if phrase not in drafted]
+    return [f"in the draft, {', '.join(drafted.values())}", *others] if drafted else others
 
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:

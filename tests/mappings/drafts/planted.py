@@ -5,8 +5,12 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
+from functools import partial
+from itertools import product
 from random import Random
 from typing import Any, NamedTuple
+
+from tests.damages import Line
 
 STARTS = (datetime(2026, 3, 4, 10, 0, 0), datetime(2025, 12, 31, 23, 59, 58, 500_000))
 
@@ -146,24 +150,29 @@ STYLES: dict[str, Callable[[datetime, str, Entry], str]] = {
 
 
 class Log(NamedTuple):
-    """The lines of a correct log and of its faulty twin. `proof` has the lines that show the bug."""
+    """The lines of a correct log and of its faulty twin. Those that show the bug are spared from damage in both."""
 
     name: str
-    correct: list[str]
-    faulty: list[str]
-    proof: list[str]
+    correct: list[Line]
+    faulty: list[Line]
+
+
+def _line(entry: Entry, *, style: str, start: datetime, actor: str, spared: bool) -> Line:
+    def shifted(ms: int) -> str:
+        return STYLES[style](start + timedelta(milliseconds=entry.ms + ms), actor, entry)
+
+    sort = next(str(entry.values[name]) for name in ("op", "role", "event", "decision") if name in entry.values)
+    return Line(shifted(0), entry.who, sort, spared, shifted)
 
 
 def logs(seed: int) -> Iterator[Log]:
     """One log of each family in each style."""
     random = Random(seed)
-    for tell in STORIES:
-        for style, write in STYLES.items():
-            story, start = tell(random), random.choice(STARTS)
-            entries, culprit = story.entries, story.entries[story.culprit]
-            entries = [*entries, culprit._replace(values=culprit.values | story.wrong)]
-            *lines, planted = (write(start + timedelta(milliseconds=e.ms), story.actor, e) for e in entries)
-            header = [",".join(_fields(start, story.actor, culprit))] if style == "csv" else []
-            faulty = [*lines[: story.culprit], planted, *lines[story.culprit + 1 :]]
-            proof = [*header, planted, *(lines[k] for k in story.witnesses)]
-            yield Log(f"{tell.__name__} as {style}", header + lines, header + faulty, proof)
+    for tell, style in product(STORIES, STYLES):
+        story, start = tell(random), random.choice(STARTS)
+        write, culprit = partial(_line, style=style, start=start, actor=story.actor), story.entries[story.culprit]
+        correct = [write(e, spared=k in (story.culprit, *story.witnesses)) for k, e in enumerate(story.entries)]
+        faulty = list(correct)
+        faulty[story.culprit] = write(culprit._replace(values=culprit.values | story.wrong), spared=True)
+        header = [Line(",".join(_fields(start, story.actor, culprit)), spared=True)] if style == "csv" else []
+        yield Log(f"{tell.__name__} as {style}", header + correct, header + faulty)

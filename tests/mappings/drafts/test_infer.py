@@ -334,7 +334,8 @@ def test_a_draft_leads_to_the_right_verdict(tmp_path: Path, log: str, kind: str,
 
 
 @pytest.mark.parametrize("log", [
-    '{"node":"1","role":"leader","term":2,"vote":0}\n{"node":"1","role":"follower","term":2,"vote":5}\n',
+    "".join(f'{{"node":"1","role":"{role}","term":{term},"vote":{vote}}}\n'
+            for role, term, vote in (("leader", 1, 1), ("follower", 2, 0), ("follower", 2, 5))),
     "".join(f'{{"node":"{n}","msg":"{n} elected leader c at term 3"}}\n' for n in "abc")
     + '{"node":"c","msg":"became leader at term 3"}\n',
     '{"node":"a","role":"leader","msg":{"term":1}}\n{"node":"b","role":"leader","msg":{"term":1}}\n',

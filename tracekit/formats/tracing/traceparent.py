@@ -20,6 +20,7 @@ from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Assumed
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
+from tracekit.formats.rollovers import without_summer_time
 from tracekit.formats.text import (
     Clues,
     coded,
@@ -99,6 +100,10 @@ def read(path: Path) -> list[Trace]:
         "source": pa.repeat(path.name, len(lines)),
         "line": numbers[valid],
     })  # fmt: skip
+    if not table["time_ns"].null_count:
+        process = Values.of_texts(table["process"]).codes
+        times = without_summer_time(numbers_of(table["time_ns"].combine_chunks()), process)
+        table = table.set_column(table.column_names.index("time_ns"), "time_ns", pa.array(times))
     return [rejects.close(_trace(table, str(path), SetAsides(), one_file=True), CLUES)]
 
 

@@ -11,6 +11,7 @@ import numpy as np
 
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
+from tracekit.formats.rollovers import without_summer_time
 from tracekit.formats.text import Clues, Rejects, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.formats.times import iso_time
 from tracekit.formats.zookeeper.ensemble import SERVER, as_fragment
@@ -67,6 +68,10 @@ def read(path: Path) -> list[Trace]:
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
     if not rows and not can_read(path, data):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+    timed = [row for row in rows if row["time_ns"]]
+    local = np.array([row["time_ns"] for row in timed], np.int64)
+    for row, time in zip(timed, without_summer_time(local, np.zeros_like(local)).tolist(), strict=True):
+        row["time_ns"] = time
     process, started = next((row["process"] for row in rows if row["process"]), str(path)), set()
     for row in rows:
         process = row["process"] or process

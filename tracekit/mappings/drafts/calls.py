@@ -137,7 +137,11 @@ class _Calls:
         for path in self.log.paths:
             words = self.log.words(path)
             begun = sum(number for word, number in words.items() if _phase(word) == "invoke")
-            if 0.3 * self.rows().sum() <= begun <= 0.75 * words.total() and begun:
+            if (
+                0.3 * self.rows().sum() <= begun <= 0.75 * words.total()
+                and begun
+                and self.log.labels(path, self.rows())
+            ):
                 return path
         if self.f != MEANING and 0.4 < self.rows().mean() < 0.6:  # as in JSON-RPC, only the request names the call
             ids = filter(self.log.is_pair, self.log.ranked("op"))
@@ -347,7 +351,7 @@ class _Calls:
                 changes = sorted(log.labels(status, self.rows("write", "cas")))
                 known |= {text: text for text in changes if text.isalpha() and text not in known}
             sources.append(log.source(status, values=known, **{"default": "ok"} if mixed else {"keep": True}))
-            sources[-1] |= {"absent": "info"} if other and self.f != MEANING else {}
+            sources[-1] |= {"absent": "not given"} if other and self.f != MEANING else {}
         log.used |= {path for path in self.statuses if not self.is_mixed(path)}
         if phase == self.f != MEANING and not any(_phase(word) == "invoke" for word in self.names):
             return [{"constant": "invoke", "when": {phase: "*"}}, *sources, {"constant": "ok"}]

@@ -5,6 +5,7 @@ A real fault in the system affects a few lines. A wrong guess affects most of th
 
 from __future__ import annotations
 
+import re
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -18,7 +19,7 @@ import numpy as np
 from tracekit.base.words import clean
 from tracekit.formats.times import UNITS
 from tracekit.formats.values import Values
-from tracekit.mappings.drafts.guesses import CALLS, SUBJECTS, TIMELESS, rank, split_words, word_list, words
+from tracekit.mappings.drafts.guesses import CALLS, SUBJECTS, TIMELESS, outcome_of, rank, split_words, word_list, words
 from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, LogColumns, as_key, inline
 from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import mapped_columns
@@ -123,6 +124,7 @@ class _Trial:
             yield from (*self.processes(), *self.scopes(target), *self.locks(), *self.leases())
         elif not any("." in target for target in self.targets):
             yield from self.messages()
+        yield from (*self.clocks(), *self.containers())
 
     def sources(self, target: str) -> list[str]:
         return [path for source in self.mapping.sources if source.target == target for path in source.paths]
@@ -266,6 +268,10 @@ class _Trial:
         rows = self.succeeded(*filter(None, {*self.of["f"]}))
         if (len(rows) + 1) * 2 < len(self.events("f")) - len(self.where("kind", "invoke")):
             yield Doubt("unread", "outcome", "Most calls do not count as ok. Which words of the log mean success?")
+        writes = [template.text for template in self.log.templates if template.meaning == "write ok"]
+        silent = next((text for text in writes if not outcome_of(text.replace(".", " "))), None)
+        if silent and any(outcome_of(text.replace(".", " ")) == "ok" for text in writes):
+            yield Doubt("unsure", "outcome", f"Other writes say that they succeeded. Did those like `{silent}`?")
         effective = {k for pair in self.reads_from for k in pair}
         for path, cells in self.dividers(rows):
             states = {cells[k] for k in rows}
@@ -330,12 +336,36 @@ class _Trial:
         if self.repeated("name", rows, "lock.release") or len(self.where("name", "lock.release")) * 2 > len(rows):
             yield Doubt("unread", "name", "A process releases a lock that it never got. Does another message grant it?")
 
+    def clocks(self) -> Iterator[Doubt]:
+        """A process's clock seldom goes back, even in a faulty run. If it often does, it may not be the process's."""
+        for target in self.targets & {"lamport", "vclock"}:
+            sums = defaultdict[str | None, list[int]](list)
+            for k in self.events(target):
+                sums[self.of["process"][k]].append(
+                    sum(map(int, re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or "")))
+                )
+            back = [later < earlier for own in sums.values() for earlier, later in pairwise(own)]
+            if sum(back) > max(STATES, len(back) / 10) or (self.is_anonymous and any(back) and self.skips_values):
+                yield Doubt("unsure", target, "The clock of a process often goes back. Are `process` and this right?")
+
+    def containers(self) -> Iterator[Doubt]:
+        """Both queues and stacks have push and pop."""
+        texts = [template.text.lower() for template in self.log.templates]
+        is_named = any(re.search("queue|job|task|[lr]push", text) for text in (*texts, *self.log.paths))
+        if self.where("f", "enqueue") and not is_named and any(re.search(r"\bpop\b", text) for text in texts):
+            for sort in BOTH:
+                yield Doubt(
+                    sort, "f", 'Is this a queue? If it is a stack, give the templates the meanings "push" and "pop".'
+                )
+
     def messages(self) -> Iterator[Doubt]:
         """A log is seldom only about its clocks and the delivery of messages."""
         has_clocks = bool(self.targets & {"lamport", "vclock"})
-        if not (has_clocks or self.where("kind", "send", "receive")):
-            return
-        if subject := self.other_subject():
+        has_messages, subject = bool(self.where("kind", "send", "receive")), self.other_subject()
+        if not (has_clocks or has_messages):  # the log may still be joined with one that passes
+            if subject or self.words & {"get", "put", "read", "write"}:
+                yield Doubt("unread", "kind", "No check reads this log, but its words suggest events. Map them.")
+        elif subject:
             question = f"The log seems to be about {subject}, but only clocks and messages are checked. Map its fields."
             yield Doubt("unread", "kind", question)
         elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
@@ -344,7 +374,11 @@ class _Trial:
 
     def other_subject(self) -> str | None:
         """Returns what the log's words show it to be about, if that is something that has checks of its own."""
+        return next((name for name, lists in SUBJECTS.items() if all(self.words & {*s.split()} for s in lists)), None)
+
+    @cached_property
+    def words(self) -> set[str]:
+        """The words in the first lines, and in some of the others."""
         texts = self.log.table.texts
         lines = texts[:SAMPLE].to_pylist() + texts[SAMPLE :: len(texts) // SAMPLE + 1].to_pylist()
-        used = {word for line in lines for word in split_words(line)}
-        return next((name for name, lists in SUBJECTS.items() if all(used & {*some.split()} for some in lists)), None)
+        return {word for line in lines for word in split_words(line)}

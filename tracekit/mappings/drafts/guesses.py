@@ -52,14 +52,21 @@ CLOCK = rf"\{{{_ENTRY}\}}|[\[(<{{] ?(?:{_ENTRY}(?:, ?{_ENTRY})+|\d+(?:(?:, ?| )\
 """Matches the ways in which people print vector clocks."""
 
 
-_OPENING = re.compile(r"""[A-Z]\w*(?:[{\[]|\((?=[^()]*[=:]))|\w\{|(?<=[^\s{])[ &]*\{(?=\s*[A-Za-z_]\w*[=:])""")
+_OPENING = re.compile(
+    r"\b[A-Z]\w{0,80}\[|\w\{|\w\((?=[^()]*[=:])"  # Name[...], name{...}, name(a=1)
+    r"|(?<=[^\s{])[ &]*\{(?=\s*[A-Za-z_]\w*[=:])|(?<=[a-z]) \[(?=\w+=[^\]=]+=)"  # name { a: 1 }, name [a=1 b=2]
+)
+_OPENING_OR_JSON = re.compile(rf"""{_OPENING.pattern}|(?<=[^\s{{]) *\{{(?=["'])""")
 _BRACKET = re.compile(r"[{\[(]|(?P<closing>[}\])])")
 
 
-def printed_structures(text: str) -> list[range]:
-    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or ``Vote { term: 3 }``."""
+def printed_structures(text: str, *, json: bool = False) -> list[range]:
+    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or ``Vote { term: 3 }``.
+
+    json: whether an object with quoted keys counts. It does not if its keys are the columns of the log.
+    """
     structures: list[range] = []
-    while opening := _OPENING.search(text, structures[-1].stop if structures else 0):
+    while opening := (_OPENING_OR_JSON if json else _OPENING).search(text, structures[-1].stop if structures else 0):
         depth, end = 1, len(text)
         for bracket in _BRACKET.finditer(text, opening.end()):
             depth += -1 if bracket["closing"] else 1
@@ -131,6 +138,9 @@ def rank(path: str, role: str) -> int | None:
 UNIT_WORDS = _meanings("unit_words")
 
 TIMES = (
+    *((rf"{date}\d\d?:\d\d:\d\d{digits} [AP]M", f"{day}%I:%M:%S{fraction} %p")
+      for date, day in ((r"\d{4}-\d\d-\d\d ", "%Y-%m-%d "), ("", ""))
+      for digits, fraction in ((r"\.\d+", ".%f"), ("", ""))),
     (r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z| ?[+-]\d\d(?::?\d\d)?)?", "iso"),
     (r"\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d+ [+-]\d\d:\d\d", "%Y/%m/%d %H:%M:%S.%f %z"),
     (r"\d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d+", "%Y/%m/%d %H:%M:%S.%f"),
@@ -162,7 +172,8 @@ def unit_of(path: str, texts: Iterable[str]) -> str | None:
     for expression, unit in TIMES:
         if sum(bool(re.fullmatch(expression, text)) for text in sample) > 0.8 * len(sample):
             return unit
-    if not sample or not all(re.match(r"-?\d+(\.\d+)? ?([a-zµ][a-zµ\d.]*)?$", text) for text in sample):
+    numbers = [text for text in sample if re.match(r"-?\d+(\.\d+)? ?([a-zµ][a-zµ\d.]*)?$", text)]
+    if len(numbers) <= 0.9 * len(sample):
         return None
     last = words(path)[-1:] or [""]
-    return UNIT_WORDS.get(last[0], "ns" if all(text.isdecimal() for text in sample) else "s")
+    return UNIT_WORDS.get(last[0], "ns" if all(text.isdecimal() for text in numbers) else "s")

@@ -20,6 +20,7 @@ from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.text import (
     Rejects,
+    as_utf8,
     collector_paused,
     first_line,
     is_binary,
@@ -27,6 +28,7 @@ from tracekit.formats.text import (
     strip_colours,
 )
 from tracekit.formats.values import Values
+from tracekit.mappings.damage import are_damaged
 from tracekit.mappings.drafts.doubts import with_doubts
 from tracekit.mappings.drafts.guesses import rank, word_list
 from tracekit.mappings.drafts.log_columns import LogColumns, Tables, inline
@@ -65,7 +67,6 @@ class Draft:
     kind: what a line of the log represents, such as ``one line an operation``.
     understood, total: numbers of rows.
     apart: whether no process appears in two logs, as is so for the logs of one run.
-    checkable: whether the draft fills the fields that some check reads.
     """
 
     text: str
@@ -73,7 +74,6 @@ class Draft:
     understood: int
     total: int
     apart: bool
-    checkable: bool = True
 
     @property
     def mapping(self) -> MappingFile:
@@ -91,7 +91,9 @@ def draft(paths: Sequence[Path]) -> Draft:
     TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be read.
     """
     with collector_paused():
-        logs = {path: _sample(sys.stdin.buffer.read() if str(path) == "-" else read_bytes(path)) for path in paths}
+        logs = {
+            path: _sample(as_utf8(sys.stdin.buffer.read()) if str(path) == "-" else read_bytes(path)) for path in paths
+        }
         if len(kinds := _group(logs)) > 1:
             raise TracekitError(
                 "TK210", "one mapping cannot read logs of several kinds", at=str(kinds[1][0]),
@@ -104,11 +106,11 @@ def draft(paths: Sequence[Path]) -> Draft:
             except TracekitError:
                 continue
             if all(trace.set_aside.count * 100 < len(trace) for trace in traces):
-                return _annotate(paths, traces, known.example, f"a log for --from {known.name}")
-        tables = _draft_tables(list(logs), list(logs.values()))
+                return _annotate(paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}")
+        tables = _draft_tables(list(logs), list(map(_without_damage, logs.values())))
         body = "\n".join([*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""])
         try:
-            return replace(_annotate(paths, _read(logs, body), body, tables.kind), checkable=tables.checkable)
+            return _annotate(paths, _read(logs, body), body, tables.kind)
         except TracekitError as error:
             raise _no_draft(paths[0], error.summary) from None
 
@@ -143,6 +145,20 @@ def _sample(data: bytes) -> bytes:
     """Returns enough lines to show what a log is, with overlong lines blanked."""
     lines = (data if len(data) <= MAX_BYTES else data[: max(data.rfind(b"\n", 0, MAX_BYTES), 0)]).split(b"\n")
     return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in lines)
+
+
+def _without_damage(data: bytes) -> bytes:
+    """Removes the lines that would mislead a draft: damaged ones, and those that were shipped twice."""
+    lines = strip_colours(data).split(b"\n")
+    damaged = are_damaged(pa.array(lines, pa.large_binary()).view(pa.large_string()))
+    if damaged.mean() > 0.3:
+        return data
+    kept = (
+        line
+        for before, line, is_damaged in zip([b"", *lines], lines, damaged, strict=False)
+        if not is_damaged and not (line == before and re.search(rb"\d[.,]\d{3}|\d{13}", line))
+    )
+    return b"\n".join(kept)
 
 
 def _no_draft(path: Path, found: str) -> TracekitError:

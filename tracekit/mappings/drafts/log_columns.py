@@ -18,6 +18,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
 from tracekit.mappings.drafts.guesses import UNIT_WORDS, is_since_1970, meaning, rank, unit_of, words
 from tracekit.mappings.drafts.shapes import PROCESS
+from tracekit.mappings.events import CLIENT
 from tracekit.mappings.mapped import count_values
 from tracekit.mappings.rows import FILE, Table
 from tracekit.mappings.templates import MEANING, Template
@@ -28,6 +29,7 @@ RARE = 0.1
 """If fewer than this share of rows have a column, another log of the same system may lack it."""
 FEW = 50
 """A column of words has at most this many distinct values."""
+SERVERS = ("node", "host", "hostname", "server", "replica", "member", "pod")
 SHOWN, WIDTH = 3, 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
 
@@ -199,7 +201,13 @@ class LogColumns:
             labels = self.labels(path, rows)
             return threads or logs > 1 or len(labels) > 1 or not re.search("component|module|service|app|logger", path)
 
-        own = next(filter(telling, filter(apart, actors)), None)
+        def names_servers(path: str) -> bool:
+            """Several servers write to each log, which is then a run of its own."""
+            labels = self.labels(path, rows)
+            is_named = bool({*words(path)} & {*SERVERS}) and not any(map(CLIENT.search, labels))
+            return not threads and is_named and len(labels) > 1 and bool(self.present(path).mean() > 0.9)
+
+        own = next(filter(telling, filter(apart, actors)), None) or next(filter(names_servers, actors), None)
         parts = [own or self.file]
         if threads and not own:
             parts += [path for path in actors[:1] if len(self.labels(path, rows)) > 1 and not path.startswith("logger")]

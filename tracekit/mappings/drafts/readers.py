@@ -55,6 +55,8 @@ def _takes(s: Sentence, position: int) -> bool:
         token.says("active") and not s.in_clause(position, r"bec[oa]m\w+|transition\w*")
     ):
         return False
+    if token.says("active") and s.in_clause(position, "peer|connection|stream|link|channel|session"):
+        return False
     if token.says("id|address") or s.at(position + 1).text in ("=", "is", "changed", "election", "->"):
         return False
     earlier = [t for t in s.tokens[:position] if (t.words and not t.says("the|a|new")) or re.fullmatch(ARROW, t.text)]

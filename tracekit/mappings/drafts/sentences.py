@@ -186,7 +186,7 @@ Reader = Callable[[Sentence], Reading | None]
 def tokenize(text: str) -> Iterator[Token]:
     """Yields the first tokens of a message."""
     end = clause = 0
-    structures = printed_structures(text)
+    structures = printed_structures(text, json=True)
     for _ in range(MAX_TOKENS):
         if not (match := _TOKEN.search(text, end)):
             return
@@ -233,7 +233,7 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
         if right or len(templates) == MAX_TEMPLATES:
             continue
         text = sentences[position].template(reading, whole=fit is not None and fit.meaning != meaning)
-        if all(text != other.text for other in templates):
+        if "}{" not in text and all(text != other.text for other in templates):  # values that touch are garbled
             with suppress(TracekitError):  # too long for a regular expression
                 template = compile_template(text, meaning)
                 taken = dict.fromkeys(np.flatnonzero(template.expression.found_in(texts)).tolist(), template)

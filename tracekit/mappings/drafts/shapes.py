@@ -94,7 +94,7 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
         look, name, short = prefix
         if name == "time":
             spaces = max(len(match[0].split()) for line in rests if (match := re.match(look, line))) - 1
-            short = short.replace(r"\S+", r"\S+ +" * spaces + r"\S*\d\S*")
+            short = short.replace(r"\S+", r"\S+ +" * spaces + ("[AP]M" if "[AP]M" in look else r"\S*\d\S*"))
         if name == "number" and not names["time"] and _grows(look, rests):
             name = "time"
         group = f"(?<{_name(name, names)}>"
@@ -106,7 +106,7 @@ def patterns_of(lines: Sequence[str]) -> list[str]:
     keyed, worded = _pairs_pattern(rests, names.copy()), _words_pattern(rests, names.copy())
     messages = [keyed, TEXT, worded] if keyed.startswith(f"(?<{PAIRS}>") else [TEXT, keyed, worded]
     messages = [JSON] * (_share(r'[^{]*\{"', rests) >= MIN_SHARE) + messages
-    return [pattern + message for message in messages if message]
+    return [pattern + message for message in messages if message and "(?<" in pattern + message]
 
 
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:

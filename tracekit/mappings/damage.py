@@ -1,0 +1,37 @@
+"""Finds damaged lines. A draft's patterns are loose, and would read nonsense from them."""
+
+from __future__ import annotations
+
+import re
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.formats.text import Rejects
+from tracekit.mappings.rows import Table
+from tracekit.trace.columns import numbers_of
+
+GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f\x{fffd}]"
+DAMAGED = "the line is garbled, or has the start of another line in it"
+_UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
+
+
+def are_damaged(lines: pa.Array) -> Bool:
+    """Returns which lines have binary garbage, or run into a line that starts like the one in the middle of the log."""
+    expression = GARBAGE
+    if len(lines) and (start := _UP_TO_TIME.match(lines[len(lines) // 2].as_py())):
+        shape = re.sub(r"\d", r"\\d", re.escape(start[0]))
+        expression += rf"|\d:\d\d:\d\d.*[a-zA-SU-Z\d)\]}}]{shape}"
+    return numbers_of(pc.match_substring_regex(lines, expression))
+
+
+def without_damaged(table: Table, rejects: Rejects) -> Table:
+    """Skips the rows whose lines are damaged."""
+    damaged = are_damaged(table.texts)
+    if not damaged.any() or damaged.mean() > 0.5:  # then it is how the log is written
+        return table
+    rows = np.flatnonzero(damaged)
+    rejects.add_many(table.lines[rows].tolist(), DAMAGED, lambda k: table.texts[int(rows[k])].as_py())
+    return table.take(np.flatnonzero(~damaged))
