@@ -43,7 +43,7 @@ def test_an_empty_cell(row: int, line: str) -> None:
     lines = [*CORRECT[:row], line, *CORRECT[row + 1 :]]
     result = check(mapping("ms"), lines)
     assert result.exit_code == 3 and f"0.csv:{row + 2}" in str(result)
-    elsewhere = ["c,put,y,1,0,1", "c,put,y,2,3,4", "c,get,y,1,6,7"]
+    elsewhere = [*(f"c,put,y,{k},{3 * k},{3 * k + 1}" for k in range(10, 22)), "c,get,y,10,90,91"]
     assert check(mapping("ms"), lines + elsewhere).exit_code == 1
 
 
@@ -102,3 +102,22 @@ def test_calls_and_responses_without_their_values(value: str, expected: int) -> 
     lines = ["a,invoke,write,1", "a,ok,write,1", "b,invoke,read,", "b,ok,read,1"]
     text = f'[csv]\n[event]\nprocess = "who"\nkind = "type"\nf = "f"\n{value}'
     assert check(text, lines, header="who,type,f,value").exit_code == expected
+
+
+@pytest.mark.parametrize(("right", "wrong"), [
+    ('answer = "value"', 'answer = { column = "result", optional = true }'),
+    ('answer = "value"', 'answer = { column = "value", when = { op = "read" } }'),
+    ('argument = "value"', 'argument = { column = "value", when = { op = "write" } }'),
+    ("key =", "object ="),
+])  # fmt: skip
+def test_a_source_that_misses_the_values(right: str, wrong: str) -> None:
+    lines = [*CORRECT[:3], "c,put,y,5,8,9", "b,get,x,2,10,11"]
+    assert check(mapping("ms", calls=CALLS.replace(right, wrong)), lines).exit_code == 3
+
+
+def test_a_cas_without_its_new_value() -> None:
+    calls = CALLS.replace(
+        'argument = "value"', 'argument = [{ list = ["old", "value"], when = { op = "cas" } }, "value"]'
+    )
+    lines = ["a,put,x,1,0,1,", "a,cas,x,,3,4,1", "a,get,x,2,6,7,"]
+    assert check(mapping("ms", calls=calls), lines, header=f"{HEADER},old").exit_code == 3

@@ -82,6 +82,15 @@ def test_any_other_step_back_is_a_question(unit: str, times: list[object]) -> No
     assert check(mapping(unit, "in_order = false"), lines).exit_code == 0
 
 
+@pytest.mark.parametrize(("unit", "times"), [
+    ("%d %H:%M:%S", ["31 23:59:50", "01 00:00:03"]), ("%H:%M", ["18:00", "09:00"]),
+    ("iso", ["2026-03-01 12:59:50", "2026-03-01 01:00:03"]), ("iso", ["2026-10-25 02:50:00", "2026-10-25 02:25:00"]),
+])  # fmt: skip
+def test_a_long_step_back_before_a_new_client_is_a_question(unit: str, times: list[str]) -> None:
+    lines = [f"{call},{t},{t}" for call, t in zip(("ann,put,x,1", "bob,get,x,"), times, strict=True)]
+    assert check(mapping(unit), lines).exit_code == 3
+
+
 def test_a_step_back_that_changes_no_verdict_is_no_question() -> None:
     assert check(mapping("s"), ["a,put,x,1,10,11", "a,get,x,1,20,21", "a,get,x,1,15,16"]).exit_code == 0
 
@@ -136,7 +145,7 @@ def test_calls_that_overlap_by_rounding_follow_each_other(times: str, cells: lis
         lines = [f"a,{call},{t}" for call, t in zip(("put,x,1", "put,x,2", f"get,x,{read}"), cells, strict=True)]
         result = check(f"[csv]\n[operation]\n{CALLS}{times}", lines)
         assert result.exit_code == expected
-        assert all(one.verdict != "unknown" for one in result.checks if one.check.startswith("session."))
+        assert {one.check: one.verdict for one in result.checks}["consistency.pram"] == result.verdict
 
 
 def test_a_process_with_several_calls_at_once_stays_so() -> None:

@@ -24,6 +24,8 @@ YEAR = 365 * DAY
 """The length of 1900, the year of all dates that have none."""
 MAX_STEPS = 100
 """If times go back more often than this, the lines are not in time order."""
+LONG_STEP = HOUR // 6
+"""Logs of one run that are concatenated start within this time of each other."""
 AUTUMNS = (3, 4, 9, 10, 11)
 """The months in which summer time ends, in either hemisphere."""
 
@@ -95,12 +97,17 @@ def date_of(time: int) -> datetime:
 def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
     """Returns the start of the hour that local times go through twice, if they do so on a night when clocks go back."""
     for row in np.flatnonzero(np.diff(times) < -HOUR // 2)[:MAX_STEPS].tolist():
-        before, after = int(times[row]), int(times[row + 1])
-        date, hour = date_of(after), after % DAY // HOUR
-        is_the_night = date.month in AUTUMNS and 1 <= hour <= 3 and (date.weekday() == 6 or not has_year)
-        if is_the_night and before // HOUR == after // HOUR and not _repeats_earlier_times(times, row):
-            return after // HOUR * HOUR
+        if _may_end_summer_time(times, row, has_year=has_year) and not _repeats_earlier_times(times, row):
+            return int(times[row]) // HOUR * HOUR
     return None
+
+
+def _may_end_summer_time(times: Int64, row: int, *, has_year: bool) -> bool:
+    """Whether a row and the next are in an hour that clocks may repeat."""
+    before, after = int(times[row]), int(times[row + 1])
+    date = date_of(after)
+    is_the_night = date.month in AUTUMNS and (date.weekday() == 6 or not has_year)
+    return is_the_night and 1 <= after % DAY // HOUR <= 3 and before // HOUR == after // HOUR
 
 
 def without_summer_time(times: Int64, process: Codes) -> Int64:
@@ -133,11 +140,13 @@ def _in_winter_time(times: Int64, hour: int) -> Bool:
     return winter
 
 
-def steps_back(first: Int64, last: Int64, process: Codes) -> Int64:
+def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64:
     """Returns the rows at which a clock seems to have been set back. There are none if the lines are in no order.
 
     first, last: the earliest and the latest time in each line. A line steps back if it is over before the previous
-        line of its process begins, or if it is almost exactly an hour before the previous line of the log.
+        line of its process begins.
+    local: whether the times lack a zone. A long step between lines of different processes then counts too, unless it
+        looks like the start of another log of the same period.
     """
     drops = np.append(0, first[:-1] - last[1:])
     if drops.max() <= 0 and (np.array_equal(first, last) or (np.diff(first) >= 0).all() or (np.diff(last) >= 0).all()):
@@ -148,12 +157,21 @@ def steps_back(first: Int64, last: Int64, process: Codes) -> Int64:
         return np.zeros(0, np.int64)
     falls = np.append(0, first[:-1] - first[1:])
     rows = {a + 1 + int(falls[a + 1 : b + 1].argmax()) for a, b in zip(order[back], order[back + 1], strict=True)}
-    hourly = np.flatnonzero((drops > HOUR - HOUR // 12) & (drops <= HOUR))[: MAX_STEPS + 1]
-    rows |= {row for row in hourly.tolist() if not _repeats_earlier_times(first, row - 1)}
+    long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist() if local else []
+    rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
     logs = 1 + int((_seams(process) & (drops > 0)).sum())
     is_reversed = len(first) > 2 and bool((falls >= 0).all() or (np.diff(last) <= 0).all())
     is_unordered = is_reversed or len(rows) > min(logs + len(first) // 20, MAX_STEPS)
     return np.array([] if is_unordered else sorted(rows), np.int64)
+
+
+def _is_clock_change(times: Int64, row: int) -> bool:
+    """Whether the long step back after a row is more likely a clock's than the start of another log."""
+    if times[row + 1] < times[: row + 1].min() - LONG_STEP:
+        return True
+    is_hourly = HOUR - HOUR // 12 < times[row] - times[row + 1] <= HOUR
+    is_same_start = abs(times[row + 1] - times[0]) < LONG_STEP
+    return bool((is_hourly or _may_end_summer_time(times, row, has_year=True)) and not is_same_start)
 
 
 def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:

@@ -19,7 +19,6 @@ from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.sessions import READS
 from tracekit.mappings.guessing import Guesses
-from tracekit.mappings.mapping import OPERATION
 from tracekit.mappings.rows import Table
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import Alternative
@@ -32,6 +31,11 @@ TROUBLE = re.compile(
     r"crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch|^(?!404)[45]\d\d\b"
 )
 """Matches the other outcomes that are understood. They mean that nobody knows whether the call took effect."""
+SYNONYMS = {
+    "outcome": ("every call succeeded", ("status", "result", "success", "ok", "error", "state", "code")),
+    "key": ("all calls are about one object", ("object", "obj", "register", "item", "k", "row", "resource")),
+}
+"""For optional parts of an operation: what their absence means, and the names that people use for them."""
 WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
 RETURNS = (*READS, "dequeue", "pop", "generate")
 NIL = r"nil|null|none|undefined"
@@ -41,10 +45,15 @@ EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exis
 
 
 class Presence(NamedTuple):
-    """For one target: the rows that its sources apply to, and those in which they found something to convert."""
+    """What the sources of one target did in each row.
+
+    applies: their conditions hold. found: they also had something to convert. passed_over: they had something, but
+        `when` does not list the row.
+    """
 
     applies: Bool
     found: Bool
+    passed_over: Bool
 
 
 class Blanks:
@@ -60,6 +69,7 @@ class Blanks:
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each row."""
         f, kinds = columns["f"], self._kinds(columns)
+        self._offer_own_columns(columns)
         may_have_happened = ~kinds.among(("fail",))
         unknown = self._unwritten(columns, "argument", f.among(WRITES) & may_have_happened)
         unknown |= self._keyless(columns, f.among((*WRITES, *READS)) & may_have_happened & ~unknown)
@@ -79,7 +89,6 @@ class Blanks:
     def _kinds(self, columns: Mapping[str, Values]) -> Values:
         outcome, calls = columns.get("outcome"), columns["f"].present
         if outcome is None:
-            self._ask_about_own_columns(columns)
             return Values.constant("ok", len(self.table))
         kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
         strange = [word for word in outcome.labels if word.lower() not in OUTCOMES and not TROUBLE.search(word)]
@@ -107,26 +116,33 @@ class Blanks:
             )
         self.guesses.add("a call without an outcome succeeded", "assumed", _option("outcome", 'absent = "ok"'), *others)
 
-    def _ask_about_own_columns(self, columns: Mapping[str, Values]) -> None:
-        """Offers a column such as `status` as the outcome, if the mapping has none and it shows failures."""
-        for name in ("status", "result", "success", "ok", "error"):
-            words = columns[name].labels[:100] if name in columns and name not in OPERATION else []
-            if failures := [word for word in words if TROUBLE.search(word)]:
-                other = self.guesses.other(
-                    f"`{name}` is the outcome", f"`{name}` has values such as {listed(failures[:2])}",
-                    f"`outcome` in place of `{name}`", **self.guesses.with_options(name, target="outcome"),
-                )  # fmt: skip
-                self.guesses.add("every call succeeded", "assumed", 'outcome = { constant = "ok" }', other)
-                return
+    def _offer_own_columns(self, columns: Mapping[str, Values]) -> None:
+        """Offers a column of the user's own, such as `status`, for a part that the mapping lacks."""
+        for part, (default, names) in SYNONYMS.items():
+            for name in [name for name in names if name in columns and part not in columns][:1]:
+                words = columns[name].labels[:100]
+                telling = [word for word in words if TROUBLE.search(word)] if part == "outcome" else words[1:]
+                if telling:
+                    other = self.guesses.other(
+                        f"`{name}` is the {part}", f"`{name}` has values such as {listed(telling[:2])}",
+                        f"`{part}` in place of `{name}`", **self.guesses.with_options(name, target=part),
+                    )  # fmt: skip
+                    self.guesses.add(default, "assumed", f"another name in place of `{name}`", other)
 
     def _unwritten(self, columns: Mapping[str, Values], target: str, writes: Bool) -> Bool:
         """Returns the writes whose value is unknown."""
         if target not in columns:
             self._guess_nothing_written(target, writes & ~self._says(writes, _word(DELETES)))
             return np.zeros(len(writes), np.bool_)
-        blank = writes & ~columns[target].present & self.presence[target].applies
+        presence, values = self.presence[target], columns[target]
+        blank = writes & ~values.present & (presence.applies | presence.passed_over)
+        if (swaps := writes & columns["f"].among(("cas",))).any():
+            blank |= (
+                swaps
+                & values.map(lambda pair: pair if isinstance(pair, list) and pair[-1:] == [None] else None).present
+            )
         if self._means_nil(target):
-            return blank & self.presence[target].found
+            return np.zeros(len(writes), np.bool_)
         blank &= ~self._says(blank, f"{self._nil(target, NIL)}|{_word(DELETES)}")
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         return self._reject(blank, f"the write has no value; {advice}", "value" if target == "value" else None)
@@ -143,19 +159,25 @@ class Blanks:
         if target not in columns:
             reason = f"nothing says what a read returned: map `{target}` in {self.mapping.title}"
             return self._reject(reads, reason, "value")
-        blank, declared = reads & ~columns[target].present & self.presence[target].applies, self._means_nil(target)
+        presence, declared = self.presence[target], self._means_nil(target)
+        blank = reads & ~columns[target].present & (presence.applies | presence.passed_over)
         if declared or not blank.any():
             return np.zeros(len(reads), np.bool_)
         markers = "|".join([NIL, *map(re.escape, sorted(self.mapping.layout.absent - {""}))])
         stated = self._says(blank, f"{self._nil(target, markers)}|{_word(NOT_FOUND)}")
-        silent, found = blank & ~stated, self.presence[target].found
+        silent, found = blank & ~stated, presence.found
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         lost = self._reject(silent & found, f"the result of the read was not captured; {advice}")
         silent &= ~found
-        if self.mapping.layout.kind == "text" and not stated.any():
-            odd, evidence = silent & ~self._says(silent, EMPTY_SLOT), "does not show a result"
+        if (odd := silent & presence.passed_over).any():
+            evidence = "has a value that `when` leaves out"
+        elif stated.any():
+            odd, evidence = silent, "is blank, while other reads spell out that they found nothing"
+        elif np.array_equal(silent, reads) and (other := self._column_of_results(columns, reads)):
+            odd, evidence = silent, f"has a value in `{other}` that was written"
         else:
-            odd, evidence = silent & stated.any(), "is blank, while other reads spell out that they found nothing"
+            is_text = self.mapping.layout.kind == "text"
+            odd, evidence = silent & is_text & ~self._says(silent & is_text, EMPTY_SLOT), "does not show a result"
         if declared is False:
             return lost | silent
         if silent.any():
@@ -166,6 +188,13 @@ class Blanks:
             )
             self.guesses.add("a read without a result returned nil", "assumed", _option(target, "nil = true"), *others)
         return lost
+
+    def _column_of_results(self, columns: Mapping[str, Values], reads: Bool) -> str | None:
+        """Finds a column that the mapping overlooks, in which reads have values that were written."""
+        written = columns.get("argument", columns.get("value", Values.absent(len(reads)))).labels
+        used = {path for source in self.mapping.sources if source.target != "argument" for path in source.paths}
+        others = (name for name in self.table.names() if name not in used)
+        return next((name for name in others if self.table.column(name).among(written)[reads].any()), None)
 
     def _keyless(self, columns: Mapping[str, Values], calls: Bool) -> Bool:
         """Returns the calls that lack a key although most have one."""

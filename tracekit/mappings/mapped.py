@@ -263,10 +263,14 @@ class _Reader:
         for name, wanted in source.when.items():
             self.table.comparisons.add(f"when.{name}", wanted, self.table.column(name))
             applies &= self.table.column(name).matching(wanted)
+        passed_over = found & ~applies
         for name, unwanted in source.unless.items():
-            applies &= ~self.table.column(name).matching(unwanted)
-        before = self.presence.get(source.target, Presence(applies, found & applies))
-        self.presence[source.target] = Presence(before.applies | applies, before.found | (found & applies))
+            excluded = self.table.column(name).matching(unwanted)
+            applies, passed_over = applies & ~excluded, passed_over & ~excluded
+        presence = Presence(applies, found & applies, passed_over)
+        self.presence[source.target] = Presence(
+            *map(np.logical_or, presence, self.presence.get(source.target, presence))
+        )
         return self.convert_type(source, values.only(applies))
 
     def select(self, source: Source) -> Values:

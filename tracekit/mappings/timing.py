@@ -158,7 +158,7 @@ class Timeline:
         if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
             return
         first, last = self._extents()
-        steps = rollovers.steps_back(first, last, self.process)
+        steps = rollovers.steps_back(first, last, self.process, local=None in self.zones)
         if not len(steps):
             return
         if in_order is None:

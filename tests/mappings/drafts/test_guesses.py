@@ -43,7 +43,8 @@ def test_lines_that_were_not_understood_are_not_ignored() -> None:
 def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     assert "exit 1" in infer(ELECTION[:1], [ELECTION[0].replace("n1", "n3")], ["starting up"], options="--join")
     assert "exit 0" in infer(CALLS, [row(ts=iso(1), msg="started")], options="--join")
-    assert "exit 0" not in infer(CALLS, [row(ts=iso(30), who="b", verb="get", k="x", v=0)], options="--join")
+    other = [row(ts=iso(30), who="b", verb="get", k="x", v=1)]
+    assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join")
 
 
 @pytest.mark.parametrize(
