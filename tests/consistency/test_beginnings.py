@@ -21,6 +21,7 @@ from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Options
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 
 
@@ -204,3 +205,14 @@ def test_the_defaults_are_guesses_with_their_options() -> None:
     transactions = tracekit.analyze([("a", "txn", None, [("r", "x", None)], 0, 1)])
     options = {guess["declare"] for result in (registers, transactions) for guess in result.to_json()["guesses"]}
     assert options >= {"--model kv", "--model kv:initial=nil", "--skew DURATION", "--expect strict-serializable"}
+
+
+def test_staleness_and_durability_follow_the_same_rules() -> None:
+    early = trace_of([*ZERO, Op("write", 0, None, "ok", 6, 7)], run=Run(bounds={"staleness_versions": 0}))
+    assert every(early)["consistency.bounded-staleness"].verdict is Verdict.UNKNOWN
+    assert every(early, "register:initial=nil")["consistency.bounded-staleness"].verdict is Verdict.VIOLATED
+    builder = TraceBuilder()
+    for f, value, marks in (("add", 1, {}), ("read", 6, {"final?": True})):
+        for kind in ("invoke", "ok"):
+            builder.add({"process": "a", "kind": kind, "f": f, "value": value, **marks})
+    assert every(builder.build(), "counter:initial=5")["consistency.durability"].verdict is Verdict.HOLDS

@@ -21,6 +21,7 @@ from tracekit.consistency.client_check import client_check
 from tracekit.consistency.examined import why_no_real_time, why_no_response
 from tracekit.consistency.findings import Broken, broken_by
 from tracekit.consistency.history import GIVE_SKEW, either, history_of
+from tracekit.consistency.initial import assumed_empty
 from tracekit.consistency.subhistories import Subhistories, single_key, split_by_key
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.canonical import json_text
@@ -77,7 +78,7 @@ def durability(execution: Execution, options: Options) -> CheckResult:
         result,
         violations=tuple(one.describe(budget) for one in broken[: options.listed]),
         violations_total=len(broken),
-        rests_on=(history.choice.text, *result.rests_on),
+        rests_on=(history.choice.text, *result.rests_on, *assumed_empty(history.choice)),
     )
 
 
@@ -222,7 +223,8 @@ def _sum(subhistories: Subhistories, read: int) -> Broken | None:
     sign = np.where(names == "read", 0, np.where(names == "decrement", -1, 1))
     by = sign * np.array([1 if code == ABSENT else values.value(code) for code in calls.given.tolist()], np.int64)
     done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
-    total = int(by[done].sum())
+    declared = subhistories.history.choice_or_default.initial
+    total = int(by[done].sum()) + (0 if declared in (None, "any") else int(str(declared)))
     sums = {total}
     for number in by[open_].tolist():  # Each pending update may or may not count.
         sums |= {one + number for one in sums} if len(sums) < MAX_SUMS else set()

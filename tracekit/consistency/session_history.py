@@ -152,7 +152,7 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first)
 
 
-def _reads_of_initial_values(history: SessionHistory) -> Int64:
+def reads_of_initial_values(history: SessionHistory) -> Int64:
     """The reads that may have seen an undeclared initial value, although the run writes that value too."""
     first, sessions = history.first, history.sessions
     if first is None or not first.written.any():
@@ -282,11 +282,11 @@ def session_check(
                 if guess.verdict is Verdict.HOLDS:
                     return _add_guess(guess, history, other)
             result = result_of(history, judge(history, options), method, repeated)
-            if result.violations_total and len(early := _reads_of_initial_values(history)):
+            if result.violations_total and len(early := reads_of_initial_values(history)):
                 # A violation that remains without these reads does not depend on the initial values.
                 other = _without_reads(execution, early)
                 certain = result_of(other, judge(other, options), method, repeated)
-                result = certain if certain.violations_total else _doubt_empty_start(result, history)
+                result = certain if certain.violations_total else doubt_empty_start(result, history)
             undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [Why.AMBIGUOUS]
             return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
 
@@ -301,7 +301,7 @@ def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
     return execution.assuming(session_history, lambda copy: replace(history, execution=copy)).derive(session_history)
 
 
-def _doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
+def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
     """Adds the other reading to a violation that is gone if some keys began with the values that were read first."""
     assert history.first is not None, "some value was read first"
     subhistories, keys = history.first.subhistories, np.flatnonzero(history.first.written).tolist()

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from tests.consistency.histories import ANSWERED, empty, text
+from tests.consistency.histories import ANSWERED, by_definition, empty, text
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tracekit.consistency.linearizability.check import linearizable as check
@@ -120,9 +120,8 @@ def test_the_verdict_under_a_skew_is_that_of_the_definition(
         if went_back(calls) > skew:
             assert found.verdict is Verdict.UNKNOWN and "the end of an earlier one of their client" in found.reasons[0]
             continue
-        assert (found.verdict is Verdict.HOLDS) == expected, (calls, skew, found)
-        assert not found.reasons
-        seen[found.verdict] += 1
+        assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (calls, skew, found)
+        seen[by_definition(found)] += 1
         excused += "linearizable_by_skew" in found.facts
         for violation in found.violations:
             if "linearizable_from_skew_ns" in violation.facts:

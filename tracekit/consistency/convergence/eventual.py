@@ -62,6 +62,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     else:
         violations, disagreeing = [], []
     model = (history.choice.text,) if history.choice else ()
+    initial = [guess.with_alternatives(()) if disagreeing else guess for guess in history.assumes]
     rest = [] if reasons else [_quiescence_assumption(settle)]
     return CheckResult(
         examined={"keys": facts["keys_with_final_reads"], "final reads": len(final.entry)},
@@ -69,7 +70,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         violations_total=len(disagreeing),
         reasons=(*([history.undeclared] if history.undeclared else []), *reasons),
         method="final reads by key and replica",
-        rests_on=(*model, real_time.text, _replica_assumption(execution), *rest),
+        rests_on=(*model, real_time.text, _replica_assumption(execution), *rest, *initial),
         facts={"keys": len(history.sessions.names), "open_writes_nobody_read": history.sessions.unread, **facts},
         remark=_remark(facts),
     )

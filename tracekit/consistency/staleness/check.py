@@ -8,13 +8,21 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.client_check import client_check
 from tracekit.consistency.examined import why_no_real_time
 from tracekit.consistency.history import BEFORE, GIVE_SKEW, READS_FROM, Tie
-from tracekit.consistency.session_history import SessionFindings, applies, result_of, session_history, why_not
+from tracekit.consistency.session_history import (
+    SessionFindings,
+    applies,
+    doubt_empty_start,
+    reads_of_initial_values,
+    result_of,
+    session_history,
+    why_not,
+)
 from tracekit.consistency.staleness.measure import Staleness, staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Violation
@@ -68,7 +76,9 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     if not total and (coarse := why_no_real_time(execution.operations)):
         reasons = (*reasons, coarse)
     judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
-    return result_of(history, judged, "writes certainly between each read and what it returned")
+    result = result_of(history, judged, "writes certainly between each read and what it returned")
+    initial = isin(history.sessions.operation[staleness.early], reads_of_initial_values(history))
+    return doubt_empty_start(result, history) if 0 < result.violations_total == initial.sum() else result
 
 
 def _over_bound(staleness: Staleness, versions: int | None, time_ns: int | None) -> Int64:
