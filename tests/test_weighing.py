@@ -113,3 +113,10 @@ def test_complete_is_suggested_only_where_it_settles_the_verdict():
     assert tracekit.analyze(fell, check=name, complete=True).verdict == "violated"
     unsent = recording("n1 receive message=7 peer=n2")
     assert tracekit.analyze(unsent)["channel.delivery"].tried == ()
+
+
+def test_an_unknown_that_another_reading_would_settle_says_so():
+    termless = recording("n1 raft.become_leader")
+    check = tracekit.analyze(guessing(termless, otherwise(leaders(1))), check=SAFETY)[SAFETY]
+    assert check.verdict == "unknown"
+    assert check.reasons[-1].endswith("If it is the index, it holds.")

@@ -118,12 +118,19 @@ def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
 
 
 def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
-    steps = ("answer the question in the mapping, and delete any line that asks it",)
+    """A question about both verdicts is also the likely reason why a required check has neither."""
+    run, steps = trace.run, ("answer the question in the mapping, and delete any line that asks it",)
+    both = [question for question in run.unsure if question in run.unread]
     for result in results:
-        questions = {Verdict.VIOLATED: trace.run.unsure, Verdict.HOLDS: trace.run.unread}.get(result.verdict, ())
-        for question in questions:
+        at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
+        for question in at_stake.get(result.verdict, ()) if _is_shown(result) else ():
             sentence = question if result.required else "the mapping has an open question"
             yield Doubt(result, Statement(Why.OPEN_QUESTION, sentence), steps)
+
+
+def _is_shown(result: CheckResult) -> bool:
+    """Whether the output says much about this result. It says little about undecided measurements."""
+    return result.required or result.verdict in DECIDED
 
 
 def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
@@ -164,7 +171,8 @@ def _reversals(
     examined = [result for result in chosen if result.verdict is not Verdict.NOT_APPLICABLE]
     for first in examined:
         second = seconds.pop(first.check, CheckResult(applicable=False))
-        if first.verdict in other.reverses and _is_reversed(first, second):
+        settles = first.verdict is Verdict.UNKNOWN and first.required and second.verdict in DECIDED
+        if settles or (first.verdict in other.reverses and _is_reversed(first, second)):
             yield _ambiguity(first, guess, other, _outcome(second))
     if PASS not in other.reverses:
         return
@@ -198,8 +206,13 @@ def _outcome(result: CheckResult) -> str:
 
 def _possible_reversals(results: Sequence[CheckResult], guess: Guess, other: Alternative) -> Iterator[Doubt]:
     for result in results:
-        if result.verdict in other.reverses and reads(result.check, other.fields):
+        if result.verdict is Verdict.UNKNOWN and result.required and len(other.reverses) == len(DECIDED):
+            outcome = "it may be decided."
+        elif result.verdict in other.reverses:
             outcome = "it may be violated." if result.verdict is Verdict.HOLDS else "it may hold."
+        else:
+            continue
+        if reads(result.check, other.fields):
             yield _ambiguity(result, guess, other, outcome)
 
 

@@ -11,8 +11,8 @@ import pytest
 import tracekit
 from tests.damages import Line, text_of
 from tests.formats.logs import LOGS, OPERATION, Log, as_row, calls, clock
+from tracekit.base.spelling import is_near_miss
 from tracekit.errors import TracekitError
-from tracekit.mappings.unmatched import is_near_miss
 from tracekit.results import Result
 
 RAFT, CALLS = LOGS["mapped-templates"], LOGS["mapped-text"]
@@ -163,3 +163,15 @@ def test_a_value_that_no_log_has(wanted: list[str], code: int, noted: str | None
 ])  # fmt: skip
 def test_near_misses(wanted: str, found: str, near: bool) -> None:
     assert is_near_miss(wanted, found) == near
+
+
+def test_a_line_that_only_leaves_out_by_its_letter_case_blocks_the_pass(tmp_path: Path) -> None:
+    rows = ["client,op,value,start,end", "a,put,1,0,1", "a,get,1,2,3", "a,put,2,4,5", "b,GET,1,6,7"]
+    (tmp_path / "calls.csv").write_text("\n".join(rows) + "\n")
+    mapping = (
+        'only = { op = ["put", "get"] }\n[csv]\n[operation]\nprocess = "client"\nf = "op"\nargument = "value"\n'
+        'answer = "value"\nstart = "start"\nend = "end"\n'
+    )
+    for text, verdict in ((mapping, "unknown"), (f"ignore = 'GET'\n{mapping}", "holds")):
+        (tmp_path / "calls.toml").write_text(text)
+        assert tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml")).verdict == verdict

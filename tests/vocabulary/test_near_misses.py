@@ -4,8 +4,8 @@ import pandas as pd
 import pytest
 
 import tracekit
+from tracekit.base.spelling import near_miss
 from tracekit.vocabulary import domain_fields, vocabularies
-from tracekit.vocabulary.near_misses import near_miss
 
 
 def run(*rows):

@@ -19,13 +19,13 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.nesting import NestingError, parse_shallow
+from tracekit.base.spelling import near_miss
 from tracekit.errors import TracekitError, nearest
 from tracekit.formats.times import UNITS, parse_zone
 from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED
-from tracekit.vocabulary.near_misses import near_miss
 
 TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
        "operation", "run", "sequential", "spans", "templates", "text", "zone")  # fmt: skip

@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
+from tracekit.base.spelling import are_spelled_alike, is_near_miss
 from tracekit.base.statements import Assumed, Statement
 from tracekit.formats.values import Values
 from tracekit.trace.accounts import UNMATCHED
@@ -14,7 +15,6 @@ from tracekit.trace.trace import Trace
 
 MAX_VALUES = 5000
 """A near miss is looked for among this many of a column's values."""
-ENDINGS = ("s", "d", "ed", "es", "ing")
 
 
 class Comparisons:
@@ -39,9 +39,23 @@ class Comparisons:
                 )
                 chosen, declare = f'"{value}" in `{where}` is spelled right', f'remove "{value}" from `{where}`'
                 guesses.append(Guess(Assumed.READER, chosen, "it matches no line", declare, [other], **facts))
+        guesses += self._left_out_by_spelling()
         *earlier, account = trace.accounts
         account = replace(account, notes=(*account.notes, *notes))
         return replace(trace, accounts=(*earlier, account), inferred=(*trace.inferred, *guesses))
+
+    def _left_out_by_spelling(self) -> Iterator[Guess]:
+        """Yields a guess for each value that `only` leaves out although it lists the value in another letter case."""
+        for where, wanted, column in self.lists:
+            if not where.startswith("only.") or "*" in wanted or len(column.distinct) > MAX_VALUES:
+                continue
+            kept = [text for text in column.labels if text in wanted]
+            for text in column.labels:
+                if text not in wanted and (meant := next((k for k in kept if are_spelled_alike(k, text)), None)):
+                    add = f'add "{text}" to `{where}`'
+                    other = Alternative("they are the same", f'`{where}` has "{meant}"', add, reverses=(PASS,))
+                    chosen, declare = f'lines with "{text}" do not matter', f"write ignore = '{re.escape(text)}'"
+                    yield Guess(Assumed.READER, chosen, f"not in `{where}`", declare, [other])
 
     def _unmatched(self) -> Iterator[tuple[str, str, str | None]]:
         """Yields each value that no column has under its option, with a near miss that the mapping does not list."""
@@ -53,20 +67,3 @@ class Comparisons:
             others = [text for c in columns if missing for text in c.labels[:MAX_VALUES] if text not in listed]
             for value in missing:
                 yield where, value, next((text for text in others if is_near_miss(value, text)), None)
-
-
-def is_near_miss(wanted: str, found: str) -> bool:
-    """Whether two values differ only in case, punctuation, an ending, or one letter. 200 and 201 are unrelated."""
-    one, other = sorted(
-        (re.sub(r"[\W_]+", "", re.sub(r"\.0+$", "", text)).casefold() for text in (wanted, found)), key=len
-    )
-    if one == other:
-        return bool(one) and wanted.startswith("-") == found.startswith("-")
-    if re.findall(r"\d+", one) != re.findall(r"\d+", other) or len(one) < 3:
-        return False
-    if other.startswith(one) and other.removeprefix(one) in ENDINGS:
-        return True
-    same = next((k for k, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), len(one))
-    one, other, long = one[same:], other[same:], len(other) > 3
-    swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
-    return swapped or (long and other[1:] in (one, one[1:]))

@@ -129,7 +129,8 @@ class SetAsides:
         if total <= len(kept) - len(suspects):
             return ""
         first = f" (first: {suspects[0].place}, {suspects[0].reason})" if suspects else ""
-        return f"{total - len(kept) + len(suspects):,} rows or fields were set aside{first}"
+        number = total - len(kept) + len(suspects)
+        return f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} set aside{first}"
 
     spoiling = describe_relevant  # its released name
 

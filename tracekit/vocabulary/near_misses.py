@@ -5,13 +5,13 @@ No check reads such a column or event, so a misspelling could hide the very viol
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.spelling import near_miss
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.trace.assemble import fits
@@ -21,33 +21,8 @@ from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, vocabularies
 
-MIN_LETTERS = 5
-"""In a shorter name, one changed letter makes another word."""
 UNREAD = ("process", "kind", "seq", "source", "line")
 """Columns that every trace has already, or that no check reads."""
-
-
-def near_miss(name: str, known: Collection[str]) -> str | None:
-    """The known name that differs from this one only in case and separators, or in one letter. None if none does."""
-    if name in known:
-        return None
-    letters = _letters(name)
-    same = (other for other in known if _letters(other) == letters)
-    close = (other for other in known if len(other) >= MIN_LETTERS and _one_slip_apart(letters, _letters(other)))
-    return next(same, None) or next(close, None)
-
-
-def _letters(name: str) -> str:
-    return re.sub(r"[\W_]", "", name).lower()
-
-
-def _one_slip_apart(one: str, other: str) -> bool:
-    """Whether one letter is added, left out, replaced, or swapped with its neighbour."""
-    if abs(len(one) - len(other)) > 1:
-        return False
-    at = next((k for k, (a, b) in enumerate(zip(one, other, strict=False)) if a != b), min(len(one), len(other)))
-    a, b = one[at:], other[at:]
-    return a[1:] == b or a == b[1:] or a[1:] == b[1:] or (a[:2] == b[1::-1] and a[2:] == b[2:])
 
 
 def misspellings(trace: Trace) -> Guess | None:

@@ -1,0 +1,49 @@
+"""Whether one word is probably a misspelling of another."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from functools import lru_cache
+
+ENDINGS = ("s", "d", "ed", "es", "ing")
+MIN_LETTERS = 5
+"""Among names that are shorter, one changed letter usually makes another word."""
+
+
+def near_miss(name: str, known: Collection[str]) -> str | None:
+    """The known name that this one probably means. None if it is known itself, or is like none of them."""
+    if name in known:
+        return None
+    same = (other for other in known if are_spelled_alike(name, other))
+    close = (other for other in known if len(other) >= MIN_LETTERS and is_near_miss(name, other))
+    return next(same, None) or next(close, None)
+
+
+def are_spelled_alike(one: str, other: str) -> bool:
+    """Whether two words differ at most in case and punctuation. A minus sign is not punctuation."""
+    return _letters(one) == _letters(other) != "" and one.startswith("-") == other.startswith("-")
+
+
+def is_near_miss(wanted: str, found: str) -> bool:
+    """Whether two words differ only in case, punctuation, an ending, or one letter. 200 and 201 are unrelated."""
+    short, long = sorted((_letters(wanted), _letters(found)), key=len)
+    if short == long:
+        return are_spelled_alike(wanted, found)
+    if len(short) < 3:
+        return False
+    has_ending = long.startswith(short) and long.removeprefix(short) in ENDINGS
+    return (has_ending or _are_one_slip_apart(short, long)) and re.findall(r"\d+", short) == re.findall(r"\d+", long)
+
+
+def _are_one_slip_apart(short: str, long: str) -> bool:
+    """Whether two letters are swapped, or one is added or replaced in a word of more than three."""
+    same = next((k for k, (a, b) in enumerate(zip(short, long, strict=False)) if a != b), len(short))
+    one, other = short[same:], long[same:]
+    swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
+    return swapped or (len(long) > 3 and other[1:] in (one, one[1:]))
+
+
+@lru_cache(maxsize=1024)
+def _letters(word: str) -> str:
+    return re.sub(r"[\W_]+", "", re.sub(r"\.0+$", "", word)).casefold()
