@@ -137,7 +137,7 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
     suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
-        if shapes and result.verdict is Verdict.HOLDS:
+        if shapes and (result.verdict is Verdict.HOLDS or (result.required and _waits_for_input(result))):
             first, total = shapes[0], sum(shape.count for shape in shapes)
             sentence = (
                 f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
@@ -145,6 +145,10 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
             )
             step = f"map such lines, or dismiss them in the mapping: {first.dismiss}"
             yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
+
+
+def _waits_for_input(result: CheckResult) -> bool:
+    return result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.INPUT_SKIPPED)
 
 
 def _guesses(results: Sequence[CheckResult], execution: Execution) -> list[tuple[Guess, set[str] | None]]:

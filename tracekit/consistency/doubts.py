@@ -112,7 +112,7 @@ def doubts_of(execution: Execution) -> Doubts:
     if unclosed := _unclosed_log(execution):
         missing.append((unclosed, first_to_end(clients)))
     missing += _unrecorded_sends(execution, time)
-    reasons = (skipped.reworded(f"{skipped}: they may belong to operations"),) if skipped else ()
+    reasons = (skipped.reworded(f"{skipped}, which may belong to operations"),) if skipped else ()
     counted_from_one = bool(late) and all(first_seqs(trace)[name] == 1 for name in late[:3])
     return Doubts(tuple(missing), reasons, bool(late) and not counted_from_one, bool(unclosed))
 

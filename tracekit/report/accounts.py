@@ -27,7 +27,7 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> lis
         if len(shapes) > len(shown):
             lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
         if dismissals := [shape.dismiss for shape in shown if shape.fields and shape.dismiss]:
-            lines += ["if such lines do not matter, add to the mapping:", *dismissals]
+            lines += ["to dismiss the lines that may matter, add to the mapping:", *dismissals]
     return [*lines, *_notes(accounts)]
 
 

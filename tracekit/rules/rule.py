@@ -245,7 +245,7 @@ def _allow_for_gaps(
     gaps = execution.derive(Gaps)
     skipped = gaps.skipped(matters)
     if not len(finding.broken):
-        doubts = (skipped and skipped.reworded(f"{skipped}: they may belong to {domain}"), finding.doubt)
+        doubts = (skipped and skipped.reworded(f"{skipped}, which may belong to {domain}"), finding.doubt)
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
     missing = None if allows_for_missing else skipped or finding.doubt or gaps.in_seq() or gaps.lost_line
     if not missing or finding.describe is None:

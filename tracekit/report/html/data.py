@@ -32,6 +32,7 @@ from tracekit.report.html.part import part_of
 from tracekit.report.terminal import causes_first, extent, measured
 from tracekit.results import CheckResult, Result, Verdict, Violation
 from tracekit.rules.check import Check
+from tracekit.trace.guesses import guesses_among
 from tracekit.trace.schema import Kind
 
 SIZE = 12_000_000
@@ -145,6 +146,12 @@ class Report:
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
         return [*describe_accounts(self.result.trace.accounts, verbose=True), *self.result.notes]
+
+    @property
+    def guesses(self) -> list[dict[str, str]]:
+        """A row for each guess."""
+        guesses = guesses_among(self.result.rests_on)
+        return [{"chosen": one.chosen, "evidence": one.evidence, "to declare it": one.declare} for one in guesses]
 
     @cached_property
     def measured(self) -> list[tuple[str, str]]:
