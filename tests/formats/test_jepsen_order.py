@@ -47,3 +47,10 @@ def test_an_index_that_some_lack_still_contradicts_the_lines(tmp_path: Path) -> 
 def test_a_named_client_without_invocations_is_not_the_nemesis(tmp_path: Path) -> None:
     exit_code([(0, "write", 1, 1, 2), (0, "read", 1, 3, 4), (":bob", "read", 9, 0, 6)], TIMES["ns"], tmp_path)
     assert tracekit.read_trace(tmp_path / "history.edn").processes == ("0", "bob")
+
+
+def test_an_index_that_starts_again_may_be_another_history(tmp_path: Path) -> None:
+    first = [(0, "write", 1, 1, 2), (0, "write", 2, 3, 4), (0, "read", 2, 5, 6)]
+    second = [(1, "write", 7, 1, 2), (1, "read", 7, 5, 6)]
+    assert exit_code(first + second, lambda t: f":index {t}", tmp_path) == 3
+    assert exit_code(first + first, lambda t: f":index {t}", tmp_path) == 0

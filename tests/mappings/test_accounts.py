@@ -36,18 +36,21 @@ EVENTS = [
         "LEAD S0 taking over in T2", "I am the leader now", "won the election with 2 votes", "promoted to primary",
         "stepping down", "FOLLOWER -> LEADER (term 3)", "becameLeader term=3", "role=leader term=3",
         "elected for term 3", "assuming leadership", "no longer the leader", "becme leader at term 3",
-        "n2 leads term 3",
+        "n2 leads term 3", "LeaderElected(term=3)", "raft.become_leader term=3", "self-appointed leader", "promoting myself",
     )),
     *((LOCKS, text) for text in (
         "stole lock db from w1", "took over the lease", "lock db is now mine", "lease expired", "force-released db",
-        "entering critical section", "lock handed over to w3",
+        "entering critical section", "lock handed over to w3", "w2 owns db", "acquired after waiting 5ms",
     )),
     *((CALLS, text) for text in ("delete key=x", "read value=7 TIMEOUT", "FLUSHALL", "get x -> 5", "cas value=3")),
+    *((CALLS, text) for text in ("PUT x 5", "DEL x", "write 9 timed out")),
 ]  # fmt: skip
 CHATTER = (
     "listening on 0.0.0.0:8080", "loaded config from /etc/leader/lock.yaml", "sending heartbeat to follower 2",
     "election timeout is 150ms", "waiting for lock db", "connected to primary at 10.0.0.1", "set log level to debug",
     "current leader is n1", "compaction finished in 3 ms", "released connection 7", "shutting down",
+    "received vote from n2", "heartbeat from leader n1 at term 1", "n3 unreachable at term 1", "granted vote to n2",
+    "n1 elected leader n2 at term 3", "discovered leader n2", "GET /health 200", "read timeout 5s", "checking lock db",
 )  # fmt: skip
 
 

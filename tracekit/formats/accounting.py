@@ -244,19 +244,18 @@ class Ledger(Rejects):
             return
         from tracekit.formats.leftovers import Judge
 
-        keys = _keys(trace)
         rest = self.status == UNEXPLAINED
         for some in self.messages:
             places = some.lines - self.offset
             judged = np.flatnonzero(self.status[places] == (UNEXPLAINED if some.lacking is None else USED))
-            judge = Judge(replace(clues, suspect=""), some.models, keys)
+            judge = Judge(replace(clues, suspect=""), some.models, trace)
             for group in _by_shape(places[judged], some.texts.take(judged), judge):
                 fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
                 if fields or some.lacking is None:
                     self.status[group.lines], rest[group.lines] = UNEXPLAINED, False
                     yield group._replace(fields=fields)
         if len(places := np.flatnonzero(rest)):
-            judge = Judge(clues, self.texts.take(sample(np.flatnonzero(self.status == USED))), keys)
+            judge = Judge(clues, self.texts.take(sample(np.flatnonzero(self.status == USED))), trace)
             yield from _by_shape(places, self.texts.take(places), judge)
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
             places = np.flatnonzero(self.status == status)
@@ -298,14 +297,6 @@ class Ledger(Rejects):
                 some = np.flatnonzero(labels == label)
                 rejects.add_many(self.line_of(numbers[some]).tolist(), why, _texts_of(text, some), field)
         return rejects.result()
-
-
-def _keys(trace: Trace | None) -> list[str] | None:
-    """Returns some of the keys of a history, or None if the trace is not one."""
-    if trace is None or "f" not in trace:
-        return None
-    key = trace.get("key")
-    return [] if key is None or key.texts is None else list(key.texts[:SAMPLE].to_pylist())
 
 
 def _is_harmless(reason: str) -> bool:

@@ -7,7 +7,7 @@ A line may matter if it looks like a damaged or unusual form of a line that was 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from difflib import get_close_matches
 from functools import cache
 from os.path import commonprefix
@@ -21,18 +21,24 @@ from tracekit.formats.text import Clues
 from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words, word_list
 from tracekit.trace.guesses import ANY_FIELD
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 
 VARIABLE = r"[A-Za-z0-9]*[0-9][A-Za-z0-9]*(?:[.:,+/-][A-Za-z0-9]*[0-9][A-Za-z0-9]*)*"
 """Matches a number, a time, an address, or a name with a digit. A shape has ``#`` in its place."""
+STACK_FRAME = r'^\s+(at|File) (?:[\w.$/<>]+ ?\([^()]*\)|"[^"]*", line \d+, in \S+)(?: ~?\[[^\]]*\])?\s*$'
+"""All the frames of stack traces have one shape."""
 MAX_LINE = 2000
 """Only this many characters of a line are examined."""
-MAX_MODELS, MAX_CLOSE_LOOKS = 300, 100
-"""The limits on shapes of used lines to compare with, and on shapes that are compared letter by letter."""
+MAX_MODELS, MAX_KEYS, MAX_CLOSE_LOOKS = 300, 4000, 100
+"""The limits on shapes of used lines and on keys to compare with, and on shapes that are compared letter by letter."""
 SHARED_WORDS, SHARED_LETTERS = 0.6, 0.8
 """A line resembles a used one if it has this share of its words, or of its letters in order."""
 
 _QUALIFIED = r"[\w$<>#-]*(?:(?:[./\\]|::)[A-Za-z_$<][\w$<>#-]*)+"
-"""Matches the name of a class, a function or a file. Its words say nothing about the line."""
+"""Matches a name with dots or slashes, as loggers have."""
+_FILE_OR_CLASS = r"(?<![\w.])(?:[\w.#-]*(?:/|::)[\w./:#-]+|\w+(?:\.\w+){2,}|\w+\.(?:[A-Z]\w*|[a-z]{1,4}\b))"
+"""Matches a name whose words say nothing about the line. ``lock.grant`` is not one."""
 _DATE = r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mon|tue|wed|thu|fri|sat|sun|utc|gmt|[ap]m)"
 _PREFIX = re.compile(
     rf"(?i)(?:[\s#|:,/+-]|\[[^\]=]*\]|(?:{'|'.join(word_list('levels'))}|{_DATE})\b(?!=)|{_QUALIFIED})*+"
@@ -40,10 +46,11 @@ _PREFIX = re.compile(
 """Matches what a logging library writes before the message."""
 _STACK_TRACE = re.compile(
     r'\s+(?:at \S|File "|from \S+:\d|\.\.\. \d+ |/\S+:\d|\d+: |[\^~]+$)|\s*(?:Traceback \(|Caused by|Suppressed: '
-    r"|goroutine \d|created by |During handling |Exception in |[\w.$]*(?:Exception|Error)(?::|$)|[\w./*()-]+\(.*\)$)"
+    r"|goroutine \d|created by |During handling |Exception in |[\w.$]*(?:Exception|Error)(?::|$)"
+    r"|[\w/-]+\.[\w./*()-]+\([^=]*\)$)"
 )
 _SOURCE_CODE = re.compile(r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))")
-_HEDGES = re.compile("|".join((*word_list("hedges"), r"request\w*")))
+_SMALL_WORDS = frozenset(word for word in word_list("fillers") if len(word) <= 4 and word not in ("ok", "got", "sent"))
 _GARBAGE = re.compile(r"[\x00-\x08\x0e-\x1a\x1c-\x1f\ufffd]")
 _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
@@ -51,7 +58,8 @@ _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 def mask(texts: pa.Array) -> Values:
     """Returns each string's shape. O(bytes). Strings that differ only in digits are masked once."""
     alike = Values.of_texts(_with_zeros(texts))
-    masked = pc.replace_substring_regex(pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), VARIABLE, "#")
+    masked = pc.replace_substring_regex(pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ...")
+    masked = pc.replace_substring_regex(masked, VARIABLE, "#")
     shapes = Values.of_texts(pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " ")))
     return shapes.take(alike.codes)
 
@@ -99,11 +107,14 @@ class Judge:
     Parameters
     ----------
     models: some lines that were used.
-    keys: some of the keys that the run's operations name, or None if it has no operations.
+    trace: what was read from them, if it is known yet.
     """
 
-    def __init__(self, clues: Clues, models: pa.Array, keys: Collection[str] | None = None) -> None:
-        self.clues, self.has_calls = clues, keys is not None
+    def __init__(self, clues: Clues, models: pa.Array, trace: Trace | None) -> None:
+        self.clues, self.has_calls = clues, trace is not None and "f" in trace
+        self.signs = [sign for sign in _signs() if not sign.if_recorded or _records(trace, sign.fields[0])]
+        column = trace.get("key") if trace is not None else None
+        keys = pa.array([], pa.string()) if column is None or column.texts is None else column.texts[:MAX_KEYS]
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
@@ -113,7 +124,8 @@ class Judge:
         self.logger = "".join(re.findall(r"^.*(?:: | - |\| |\] )", shared))
         self.messages = list(dict.fromkeys(map(self._message, whole)))
         self.vocabularies = {words for message in self.messages if (words := _vocabulary(message))}
-        self.keys = {key for key in mask(pa.array(list(keys or ()), pa.string())).labels if re.search(r"[^\W\d]", key)}
+        self.keys = {key for key in mask(keys).labels if re.search(r"[^\W\d]", key)}
+        self.models_mention = all(map(_mentions, self.messages))
         self.close_looks = 0
 
     def fields(self, line: str, shape: str) -> tuple[str, ...]:
@@ -150,7 +162,7 @@ class Judge:
     def _resembles(self, message: str) -> bool:
         words = _vocabulary(message)
         # "Waiting for lock db" is no grant. A call that "failed", however, may have taken effect.
-        if not self.has_calls and any(_HEDGES.fullmatch(word) for word in words.difference(*self.vocabularies)):
+        if not self.has_calls and _mentions(message) and not self.models_mention:
             return False
         for model in self.vocabularies:
             shared = len(words & model)
@@ -166,10 +178,29 @@ class Judge:
         text = _JSON_KEY.sub(" ", f"{text} {message}".removeprefix(self.logger))
         tokens = re.findall(r"""[^\s=,;()\[\]{}"']+""", text)
         known_key = any(token.rstrip(".:") in self.keys or token.rpartition("/")[2] in self.keys for token in tokens)
-        parts = re.findall(r"[A-Za-z]+|#|[-=]>|=", re.sub(_QUALIFIED, " ", text))
-        words = [word for part in parts for word in split_words(part) or [part]]
-        sentence = " ".join(["", *words, *["KEY"] * known_key, ""])
-        return tuple(dict.fromkeys(field for sign in _signs() if sign.is_in(sentence) for field in sign.fields))
+        sentence = (" KEY" if known_key else "") + _sentence(text)
+        return tuple(dict.fromkeys(field for sign in self.signs if sign.is_in(sentence) for field in sign.fields))
+
+
+def _sentence(text: str) -> str:
+    """Returns a shape's words in lower case, with a space on both sides of each. A file or class becomes ``NAME``."""
+    words = [""]
+    for name, word, mark in re.findall(rf"({_FILE_OR_CLASS})|([A-Za-z]+)|(#|[-=]>|=)", text):
+        words += ["NAME"] if name else split_words(word) or [mark]
+    return " ".join([*words, ""])
+
+
+def _mentions(message: str) -> bool:
+    """Whether a message has the words of one that mentions a role or a lock without changing it."""
+    return _any_of("@lists.hedges @lists.talk @lists.hearsay").search(_sentence(message)) is not None
+
+
+def _records(trace: Trace | None, field: str) -> bool:
+    if trace is not None and field == "lock.name" and "lock.grant" in trace.names:
+        return True
+    return (
+        trace is None or field in trace or (field == "message" and bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()))
+    )
 
 
 def _plain(line: str) -> str:
@@ -177,7 +208,7 @@ def _plain(line: str) -> str:
 
 
 def _vocabulary(message: str) -> frozenset[str]:
-    return frozenset(split_words(message))
+    return frozenset(split_words(message)) - _SMALL_WORDS
 
 
 @immutable_value
@@ -188,6 +219,7 @@ class Sign:
     says: re.Pattern[str]
     also: re.Pattern[str] | None
     unless: re.Pattern[str] | None
+    if_recorded: bool
 
     def is_in(self, sentence: str) -> bool:
         """Whether a line has this sign, given its words with a space on both sides of each."""
@@ -205,13 +237,14 @@ def fields_with_signs() -> list[str]:
 def _signs() -> list[Sign]:
     return [
         Sign(
-            tuple(sign["fields"].split()), _any_of(sign["says"]),
-            *(_any_of(sign[name]) if name in sign else None for name in ("also", "unless")),
+            tuple(sign["fields"].split()), _any_of(sign["says"]), _any_of(sign["also"]) if "also" in sign else None,
+            _any_of(sign["unless"]) if "unless" in sign else None, sign.get("if_recorded", False),
         )
         for sign in WORDS["signs"]
     ]  # fmt: skip
 
 
+@cache
 def _any_of(words: str) -> re.Pattern[str]:
     return re.compile(f" (?:{'|'.join(_expand(words))}) ".replace("_", " "))
 

@@ -7,7 +7,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from functools import cache, reduce
+from functools import cache, partial, reduce
 from pathlib import Path
 from typing import Any
 
@@ -17,8 +17,8 @@ import pyarrow.compute as pc
 import pyarrow.csv as pa_csv
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, difference
-from tracekit.base.threads import parallel_map
+from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.threads import Task, parallel_map
 from tracekit.formats.expressions import Expression
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.text import CLOSES_QUOTE, INSIDE_QUOTES, Rejects, is_prose, split_lines, strip_colours
@@ -303,7 +303,16 @@ def _matches(texts: pa.Array, expression: str) -> Bool:
 
 
 def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
-    """Reads one object per line or record."""
+    """Reads one object per line or record, and skips those that give two values to a key that the mapping reads."""
+    search = Task(partial(repeated_keys, texts, _first_names(paths)))
+    table = _objects(lines, texts, paths, rejects)
+    repeated = search.result()
+    for row, key in repeated.items():
+        rejects.add(int(lines[row]), REPEATED_KEY.format(key), texts[row].as_py().strip())
+    return table.take(np.flatnonzero(~isin(table.lines, lines[list(repeated)]))) if repeated else table
+
+
+def _objects(lines: Int64, texts: pa.Array, paths: Sequence[str], rejects: Rejects) -> Table:
     objects = numbers_of(pc.starts_with(texts, "{"))
     if not objects.all():
         filled = ~_matches(texts, r"^\s*$")
@@ -321,18 +330,8 @@ def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], 
         objects = _matches(texts, r"^\s*\{")
         rejects.doubt(lines[~objects & ~_matches(texts, r"^\s*\[")])
         _select_lines(objects, lines, texts, rejects, "not a JSON object")
-        return _without_repeated_keys(table.take(np.flatnonzero(objects)), paths, rejects)
-    return _without_repeated_keys(table, paths, rejects)
-
-
-def _without_repeated_keys(table: Table, paths: Sequence[str], rejects: Rejects) -> Table:
-    """Skips the rows that give different values to a key that the mapping reads."""
-    repeated = repeated_keys(table.texts, _first_names(paths))
-    if not repeated:
-        return table
-    for row, key in repeated.items():
-        rejects.add(int(table.lines[row]), REPEATED_KEY.format(key), table.texts[row].as_py().strip())
-    return table.take(difference(np.arange(len(table)), list(repeated)))
+        return table.take(np.flatnonzero(objects))
+    return table
 
 
 def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:

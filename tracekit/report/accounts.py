@@ -9,7 +9,7 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed
 from tracekit.trace.accounts import UNMATCHED, Account
 
-SHOWN_SHAPES, SHOWN_INPUTS = 3, 3
+SHOWN_SHAPES, SHOWN_HARMLESS, SHOWN_INPUTS = 3, 10, 3
 
 
 def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> list[str]:
@@ -17,16 +17,19 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> lis
     lines = []
     for account in accounts if verbose else _summarize(accounts):
         lines.append(_totals(account))
-        shapes = [shape for shape in account.shapes if verbose or shape.fields]
+        shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
-        for shape in shown:
+        harmless = [shape for shape in account.shapes if verbose and not shape.fields]
+        for shape in (*shown, *harmless[:SHOWN_HARMLESS]):
             others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
             lines.append(
                 f"{'may matter' if shape.fields else 'harmless'}: {shape.place}  {clean(shape.example)}{others}"
             )
         if len(shapes) > len(shown):
             lines.append(f"{count(len(shapes) - len(shown), 'more shape')} may matter; -v lists them")
-        if dismissals := [shape.dismiss for shape in shown if shape.fields and shape.dismiss]:
+        if len(harmless) > SHOWN_HARMLESS:
+            lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
+        if dismissals := [shape.dismiss for shape in shown if shape.dismiss]:
             lines += ["to dismiss the lines that may matter, add to the mapping:", *dismissals]
     return [*lines, *_notes(accounts)]
 

@@ -132,6 +132,8 @@ def _head(result: Result, style: Style, width: int) -> str:
     fits = len(title) + len(events) + 3 <= width
     lines = [f"{title}{events:>{width - len(title)}}"] if fits else wrapped(f"{title}   {events}", width)
     for reason, number in trace.set_aside_counts.items():
+        if trace.accounts and skip_kind(reason) is SkipKind.OTHER_OUTPUT:  # READ has these lines
+            continue
         first = next((f", first at {s['place']}" for s in trace.set_aside_first if s["reason"] == reason), "")
         ignored = f"  {count(number, 'line')} {reason}"
         skipped = f"  set aside: {number:,} × {reason}{first}"

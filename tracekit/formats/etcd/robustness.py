@@ -111,6 +111,7 @@ def _read_file(file: Path, source: str, requests: list[Request], builder: TraceB
     data = read_bytes(file)
     ledger, ranges = Ledger(source, NAME, data), []
     watcher = file.parent.name if file.parent.name.startswith("client-") else "watcher"
+    seen: set[bytes] = set()
     for line, text in _records(data):
         origin = {"source": source, "line": line}
         try:
@@ -118,8 +119,9 @@ def _read_file(file: Path, source: str, requests: list[Request], builder: TraceB
             if "Request" in record:
                 for row in list(_watch(record)):
                     builder.add({"process": watcher, "kind": "internal", **origin, **row})
-            else:
+            elif text.strip() not in seen:  # a client cannot make one call twice in the same nanosecond
                 requests.append(_request(record, origin))
+                seen.add(text.strip())
             ranges.append((line, line + text.rstrip().count(b"\n")))
         except MALFORMED:
             why = "a record that is cut off or lacks a field" if b'":' in text or b"{" in text else NOT_AN_EVENT

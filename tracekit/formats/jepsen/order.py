@@ -22,7 +22,7 @@ def real_time(trace: Trace) -> Trace:
     """Gives the history an `index` from the order of its lines, unless what it records says otherwise. O(n)."""
     index, client = trace.get("index"), ~trace.is_kind(Kind.FAULT)
     if index is not None and index.present.all():
-        return trace
+        return _doubt_restart(trace, index)
     if index is not None and _first_step_back(index, client) is not None:
         return _with(trace, index, Guess(Assumed.READER, "real time: :index", "it contradicts the lines", DECLARE))
     why = "no :index" if index is None else f"{count(int((~index.present).sum()), 'operation')} without :index"
@@ -37,6 +37,19 @@ def real_time(trace: Trace) -> Trace:
         return by_time
     other = Alternative(":time orders the operations", evidence, "sort the lines by :time", lambda: by_time)
     return _with(trace, Column(np.arange(len(trace))), by_lines.with_alternatives([other]))
+
+
+def _doubt_restart(trace: Trace, index: Column) -> Trace:
+    """Questions a history whose index starts again at another operation. A file that was sent twice does not."""
+    again = np.flatnonzero(index.values[1:] == index.values[0]) + 1
+    for row in again[index.values[again - 1] > index.values[0]][:1].tolist():
+        if all(trace.fields(row).get(name) == value for name, value in trace.fields(0).items() if name != "line"):
+            break
+        evidence = f":index starts again at {trace.place(row)}"
+        other = Alternative("another history starts there", evidence, "split the file at that line")
+        guess = Guess(Assumed.READER, "the file is one history", "assumed", "number its operations anew", [other])
+        return replace(trace, inferred=(*trace.inferred, guess))
+    return trace
 
 
 def _with(trace: Trace, index: Column | None, guess: Guess) -> Trace:
