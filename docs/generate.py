@@ -49,6 +49,7 @@ outside happens-before and vector clocks. `crash` and `restart` stand at their p
 | `tracekit.processes` | JSON list of process names: the order of vector components. Needed where `vclock` is a list. |
 | `tracekit.run` | JSON object, see below |
 | `tracekit.set_aside` | what an importer could not use: JSON `{{"counts": {{reason: count}}, "first": [...]}}` |
+| `tracekit.accounts` | the [accounts](../formats/accounts.md) of converted input that was not all understood |
 | `tracekit.complete` | `true`, written at close |
 
 ### `tracekit.run`

@@ -36,7 +36,8 @@ EVENTS = [
         "LEAD S0 taking over in T2", "I am the leader now", "won the election with 2 votes", "promoted to primary",
         "stepping down", "FOLLOWER -> LEADER (term 3)", "becameLeader term=3", "role=leader term=3",
         "elected for term 3", "assuming leadership", "no longer the leader", "becme leader at term 3",
-        "n2 leads term 3", "LeaderElected(term=3)", "raft.become_leader term=3", "self-appointed leader", "promoting myself",
+        "n2 leads term 3", "LeaderElected(term=3)", "raft.become_leader term=3",
+        "self-appointed leader", "promoting myself",
     )),
     *((LOCKS, text) for text in (
         "stole lock db from w1", "took over the lease", "lock db is now mine", "lease expired", "force-released db",

@@ -15,8 +15,9 @@ from typing import TYPE_CHECKING, Self
 
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
+from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
-from tracekit.formats.text import HEAD, head_of
+from tracekit.formats.text import HEAD, Clues, head_of, is_binary, read_bytes
 from tracekit.inputs.samples import find_sample
 from tracekit.registry import formats
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet
@@ -110,8 +111,16 @@ def read_traces(
     elif format == INFER:
         found = _read_as_drafted(path, head, format.draft if isinstance(format, Drafted) else None)
     else:
-        found = _format_named(format).read(path) if format else _recognise(path, head).read(path)
+        known = _format_named(format) if format else _recognise(path, head)
+        found = _with_account(known.read(path), path, known.name, head)
     return [without_repetitions(trace) for trace in found]
+
+
+def _with_account(traces: list[Trace], path: Path, format: str, head: bytes) -> list[Trace]:
+    """Counts the lines for a plugin's reader that keeps no account. Only it could say which of the others matter."""
+    if len(traces) != 1 or traces[0].accounts or "line" not in traces[0] or is_binary(head):
+        return traces
+    return [Ledger(path.name, format, read_bytes(path)).close(traces[0], Clues(by_likeness=False))]
 
 
 def read_span_files(paths: Sequence[str], formats: Sequence[str]) -> list[Trace]:
