@@ -57,7 +57,7 @@ REFUSED = put("b", 0, 1)[0], {"Txn": {"Failure": True, "Results": None}, "Revisi
 AFTER_A_PUT = {
     "stale read": ([put("b", 3), get("a", 2)], 1),
     "stale list": ([put("b", 3), get("a", 2, End="y")], 1),
-    "read of an old revision": ([put("b", 3), get("a", 3, Revision=2)], 0),
+    "read of an old revision": ([put("b", 3), get("a", 3, Revision=2), get("b", 3)], 0),
     "lost write": ([get(None, 1)], 1),
     "deleted and created": ([delete(1, 3), get(None, 3), delete(0, 3), put("b", 4, expects=0)], 0),
     "read after its deletion": ([delete(1, 3), get("a", 3)], 1),

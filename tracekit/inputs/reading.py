@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Self
 
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.text import HEAD, Clues, head_of, is_binary, read_bytes
 from tracekit.inputs.samples import find_sample
@@ -120,6 +119,8 @@ def _with_account(traces: list[Trace], path: Path, format: str, head: bytes) -> 
     """Counts the lines for a plugin's reader that keeps no account. Only it could say which of the others matter."""
     if len(traces) != 1 or traces[0].accounts or "line" not in traces[0] or is_binary(head):
         return traces
+    from tracekit.formats.accounting import Ledger
+
     return [Ledger(path.name, format, read_bytes(path)).close(traces[0], Clues(by_likeness=False))]
 
 
