@@ -83,9 +83,9 @@ def assignments_of(
     # Most recorders repeat the written value in the completion. Use that if the invocation is missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     read = (function == READ) & ok
-    equals[read] = returned[read]
+    np.copyto(equals, returned, where=read)
     write, append, delete = ((function == one) & ~failed for one in (WRITE, APPEND, DELETE))
-    effect[write] = given[write]
+    np.copyto(effect, given, where=write)
     effect[append], argument[append] = COMPUTED, given[append]
     distinct, of = factorize(given[append])
     wrong = (function < 0) & ~failed
@@ -116,29 +116,32 @@ def assignments_of(
         conditional = took | refused
     wrong = (wrong | contradictory) & ~lost
     kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | delete | conditional
-    where = np.flatnonzero(kept & ~wrong & ~lost)
+    kept &= ~wrong & ~lost
+    where = np.flatnonzero(kept)
+    checked = np.flatnonzero(kept & ((equals != ANY) | (differs != ANY)) & (ok | failed))
     or_equals = np.full(n, ANY, np.int64)
     if model.empty_is_absent and '""' in values.codes:
         or_equals[equals == values.codes['""']] = ABSENT
     if append.any():
         values = values.demanding(unique(np.concatenate([equals[where], differs[where]])).tolist())
     values, began = values.with_text("null" if initial in (None, "any") else initial)
+    chosen = where if len(where) < n else slice(None)  # Most histories keep every operation, and need no copies.
     return Actions(
         where,
-        equals[where],
-        or_equals[where],
-        differs[where],
-        effect[where],
-        argument[where],
-        operations.start[where],
-        operations.end[where],
+        equals[chosen],
+        or_equals[chosen],
+        differs[chosen],
+        effect[chosen],
+        argument[chosen],
+        operations.start[chosen],
+        operations.end[chosen],
         np.flatnonzero(wrong),
         np.flatnonzero(lost),
         values,
         initial=began,
         given=np.where(function == READ, ANY, stored),
         contradictory=np.flatnonzero(contradictory & ~lost),
-        checked=where[(((equals != ANY) | (differs != ANY)) & (ok | failed))[where]],
+        checked=checked,
         unread=tuple(unread),
     )
 
