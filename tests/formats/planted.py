@@ -41,12 +41,6 @@ def outcomes(name: str, seed: int, folder: Path, damages: Iterable[str] = DAMAGE
             yield damage, exit_code(LOGS[name], damaged, folder)
 
 
-def enough_stay_violated(results: list[tuple[str, int]]) -> bool:
-    """Whether nine in ten do. A garbled line does not count, since it could be the event that explains the rest."""
-    codes = [code for damage, code in results if damage != "garbled"]
-    return codes.count(VIOLATED) >= 0.9 * len(codes)
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--seeds", type=int, default=20)
@@ -70,7 +64,7 @@ def main() -> int:
             f"{damage}: {codes.total():,} logs, {codes[VIOLATED]:,} violated, {codes[UNKNOWN]:,} unknown, "
             f"{codes[REFUSED]:,} refused, {codes[PASSED]:,} passed\n"
         )
-    return int(codes[PASSED] > 0 or not enough_stay_violated(results))
+    return int(codes[PASSED] > 0 or codes[VIOLATED] < 0.9 * codes.total())
 
 
 if __name__ == "__main__":

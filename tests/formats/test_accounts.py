@@ -84,7 +84,7 @@ def test_a_damaged_log_with_a_bug_never_passes(tmp_path: Path) -> None:
         for outcome in planted.outcomes(name, 0, tmp_path, Random(name).sample(list(DAMAGES), 5))
     ]
     assert not [outcome for outcome in codes if outcome[-1] == planted.PASSED]
-    assert planted.enough_stay_violated([(damage, code) for _, damage, code in codes])
+    assert sum(code == planted.VIOLATED for _, _, code in codes) >= 0.9 * len(codes)
 
 
 @pytest.mark.parametrize("name", [name for name in LOGS if name not in ("awdit", "plume", "dbcop-text")])
