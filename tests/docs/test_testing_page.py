@@ -19,6 +19,7 @@ SMALLER = {
     "--examples 2",
     "--histories 100000": "--histories 30",
     "--seeds 300": "--seeds 2 --operations 30",
+    "reverse --seeds 1": "reverse --logs 4",
     "sweep all": "sweep lai-yang",
     "tests.tour": "tests.tour snapshots",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",

@@ -1,6 +1,6 @@
 """Plants a bug in the text of correct logs, damages them, and reads them with ``--from infer``.
 
-    python -m tests.mappings.drafts.reverse [--seeds N] [--keep FOLDER]
+    python -m tests.mappings.drafts.reverse [--seeds N] [--logs N] [--keep FOLDER]
 
 A faulty log must never pass while the lines that show its bug remain, and nine in ten must stay violated. A correct log
 must never be violated, unless the damage left no trace and the finding says which lost line or clock difference would
@@ -13,6 +13,7 @@ import argparse
 import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -75,11 +76,12 @@ def share_violated(codes: Counter[tuple[bool, int]]) -> float:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", type=int, default=1, metavar="N")
+    parser.add_argument("--logs", type=int, metavar="N", help="stop after this many")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="an existing folder for the logs")
     chosen, random = parser.parse_args(), Random(0)
     every = (t for seed in range(chosen.seeds) for log in logs(seed) for d in DAMAGES for t in trials(log, d, random))
     with TemporaryDirectory() as folder:
-        codes, wrong = judge(every, chosen.keep or Path(folder))
+        codes, wrong = judge(islice(every, chosen.logs), chosen.keep or Path(folder))
     for (is_faulty, code), number in sorted(codes.items()):
         print(f"{'faulty' if is_faulty else 'correct'} logs with exit {code}: {number}")
     print(*wrong, sep="\n")
