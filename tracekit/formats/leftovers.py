@@ -155,7 +155,8 @@ class Judge:
         plain = _plain(line)
         if f"\n{plain}" in self.lines and re.search(r"\w", plain):
             return True
-        if plain in self.lines and len(re.findall(r"#|[^\W\d]+", shape)) > 1:
+        is_substantial = len(re.findall(r"#|[^\W\d]+", shape)) > 1 or (len(plain) > 5 and "#" in shape)
+        if plain in self.lines and is_substantial:
             return True
         return any(len(model) > 5 and model in plain for model in self.models)
 
