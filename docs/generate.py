@@ -64,7 +64,10 @@ outside happens-before and vector clocks. `crash` and `restart` stand at their p
 | `undecidable` | list of globs of checks for which the recording lacks evidence; if unknown, they are only measured |
 | `model` | sequential specification of the operations: `kv` |
 | `clocks` | process to clock domain, or a skew bound; undeclared: one shared clock, stated as assumed |
-| `coverage` | process to `{{"start": bool, "end": bool}}`: whether its first and last events were recorded |
+| `coverage` | process to `{{"start": bool, "end": bool}}`: whether its first and last events were recorded; \
+`"all": true` adds that it left out no kind of event |
+| `repeats` | `"keep"` if equal lines are separate events, `"drop"` if they are one line shipped twice; \
+`convert` writes `"unknown"` if that is open |
 | `channels` | `{{"reliable": bool, "fifo": bool}}` where declared |
 | `bounds` | `{{"delay_ns": int, "skew_ns": int, "drift_ppm": int}}` where declared; drift in millionths |
 | `quiescent` | whether the run was left alone until nothing moved |

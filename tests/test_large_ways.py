@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from tracekit import analysis
+from tracekit import analysis, request
 from tracekit.base import arrays as sets
 from tracekit.registry import check_names, checks
 from tracekit.trace import parquet
@@ -20,7 +20,7 @@ def findings(path: Path) -> list[Any]:
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
 def test_all_checks_imported_keys_packed_batches_read_ahead(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     usual = findings(path)
-    monkeypatch.setattr(analysis, "checks_about", lambda topics: checks())
+    monkeypatch.setattr(request, "checks_about", lambda topics: checks())
     monkeypatch.setattr(sets, "MANY", 1)
     monkeypatch.setattr(parquet, "BATCH", 61)
     assert findings(path) == usual

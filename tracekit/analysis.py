@@ -74,6 +74,7 @@ def analyze(
         tool=TOOL,
         command=command,
         again=execution.trace.run.command,
+        notes=execution.trace.notes,
     )
 
 

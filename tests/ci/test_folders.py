@@ -50,7 +50,11 @@ def test_nodes_that_never_name_each_other_get_a_hint() -> None:
 
 def test_a_store_of_jepsen() -> None:
     for run in "12":
-        rows = [f"{{:process 0, :type :{kind}, :f :write, :value 1}}\n" for kind in ("invoke", "ok")]
+        rows = [
+            f"{{:process 0, :type :{kind}, :f :{f}, :value 1}}\n"
+            for f in ("write", "read")
+            for kind in ("invoke", "ok")
+        ]
         write(f"store/{run}/history.edn", "".join(rows))
         write(f"store/{run}/results.edn", "{:valid? true}")
     Path("store/latest").symlink_to("2")

@@ -46,7 +46,9 @@ def test_logs_that_speak_of_each_other_are_joined(tracekit: Run, tmp_path: Path)
 def test_logs_with_nothing_in_common_are_runs_of_their_own(tracekit: Run, tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"))
     log(tmp_path / "b.jsonl", leader("b"))
-    assert tracekit("analyze", "a.jsonl", "b.jsonl", *ELECTIONS).returncode == 0
+    guessed = tracekit("analyze", "a.jsonl", "b.jsonl", *ELECTIONS)
+    assert guessed.stdout.endswith("2 runs: 2 unknown\n"), "as one run, they have two leaders"
+    assert tracekit("analyze", "a.jsonl", "b.jsonl", "--separate", *ELECTIONS).returncode == 0
     assert tracekit("analyze", "a.jsonl", "b.jsonl", "--join", *ELECTIONS).returncode == 1
 
 
@@ -76,6 +78,8 @@ def test_a_folder_in_which_jepsen_stored_a_test(tracekit: Run, tmp_path: Path) -
     (tmp_path / "latest/history.edn").write_text(
         "{:process 0, :type :invoke, :f :write, :value 1, :index 0}\n"
         "{:process 0, :type :ok, :f :write, :value 1, :index 1}\n"
+        "{:process 0, :type :invoke, :f :read, :value nil, :index 2}\n"
+        "{:process 0, :type :ok, :f :read, :value 1, :index 3}\n"
     )
     assert tracekit("analyze", "latest").returncode == 0
     (tmp_path / "empty").mkdir()

@@ -130,3 +130,22 @@ def test_a_clock_that_jumps_gives_no_bound(tmp_path: Path) -> None:
     for row in of("a", rows[50:-1]):
         row["time_ns"] += 5000
     assert judged(tmp_path, rows).verdict is Verdict.UNKNOWN
+
+
+@pytest.mark.parametrize(("unclosed", "verdict"), [("server", "violated"), ("writer", "unknown")])
+def test_only_the_unclosed_log_of_a_client_excuses_a_value_that_nobody_wrote(unclosed, verdict, tmp_path):
+    def call(f, given, result, time):
+        return [
+            {"kind": "invoke", "f": f, "value": given, "time_ns": time},
+            {"kind": "ok", "f": f, "value": result, "time_ns": time + 1},
+        ]
+
+    logs = {
+        "server": [{"kind": "internal", "time_ns": 0}],
+        "writer": call("write", 1, 1, 0),
+        "reader": [*call("read", None, 1, 10), *call("read", None, 9, 20)],
+    }
+    for name, rows in logs.items():
+        lines = [{"process": name, **row} for row in rows] + [{"tracekit.complete": True}] * (name != unclosed)
+        (tmp_path / f"{name}.jsonl").write_text("".join(json.dumps(line) + "\n" for line in lines))
+    assert tracekit.analyze([tmp_path / f"{name}.jsonl" for name in logs]).verdict == verdict

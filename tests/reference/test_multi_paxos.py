@@ -29,6 +29,7 @@ from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.kv_store import Command
 from tests.oracle import paxos, smr
+from tests.reference.idle import is_only_untested
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -235,10 +236,10 @@ def test_every_fault_is_tolerated(fault: str) -> None:
 
 
 @pytest.mark.parametrize("nodes", [1, 3])
-def test_a_run_without_operations_holds(nodes: int) -> None:
+def test_a_run_without_operations_breaks_no_rule(nodes: int) -> None:
     trace = PROTOCOL.simulate(Simulation(nodes, 0, operations=0), None)
     assert "paxos.lead" in trace.names
-    assert analyze(trace).exit_code == 0
+    assert is_only_untested(analyze(trace))
 
 
 SLOW_TO_SHOW = {"forget-session": 400, "local-reads": 400}

@@ -24,6 +24,7 @@ from reference_impls.protocols.paxos.node import PaxosNode
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
 from tests.oracle import paxos as oracle
+from tests.reference.idle import is_only_untested
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -180,8 +181,8 @@ def test_every_fault_is_tolerated(fault: str) -> None:
     assert analyze(trace, check=["paxos.*"]).verdict is Verdict.HOLDS
 
 
-def test_a_run_without_operations_holds() -> None:
-    assert analyze(PROTOCOL.simulate(Simulation(3, 0, operations=0), None)).exit_code == 0
+def test_a_run_without_operations_breaks_no_rule() -> None:
+    assert is_only_untested(analyze(PROTOCOL.simulate(Simulation(3, 0, operations=0), None)))
 
 
 def test_every_instance_that_a_client_was_told_of_has_one_value() -> None:

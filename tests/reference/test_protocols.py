@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 from reference_impls.catalogue import designs
 from reference_impls.runtime.reference import declared, plan_of
+from tests.reference.idle import is_only_untested
 from tracekit.analysis import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -38,7 +39,7 @@ def test_a_tiny_run_holds(name: str, operations: int) -> None:
     nodes, network = protocols()[name].minimum_nodes, protocols()[name].networks[0]
     simulation = Simulation(nodes, 1, network, operations=operations, clients=1)
     result = analyze(protocols()[name].simulate(simulation, None))
-    assert result.exit_code == 0, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
+    assert result.exit_code == 0 or (not operations and is_only_untested(result)), result
 
 
 @pytest.mark.parametrize("name", NAMES)

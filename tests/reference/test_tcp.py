@@ -23,6 +23,7 @@ from reference_impls.runtime.reference import RUNTIMES, plan_of, protocol_of, si
 from reference_impls.runtime.schedule import Schedule
 from reference_impls.runtime.tcp import processes, run
 from reference_impls.runtime.world import Stage
+from tests.reference.idle import is_only_untested
 from tests.reference.oracle import Replay, rows_of, stale_reads
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
@@ -152,7 +153,7 @@ def test_a_lost_disk() -> None:
 @pytest.mark.parametrize("name", ["raft", "abd", "chandy-lamport"])
 def test_no_operations_at_all(name: str) -> None:
     trace = protocols()[name].simulate(over_tcp(2, 0), None)
-    assert analyze(trace).exit_code == 0
+    assert is_only_untested(analyze(trace))
 
 
 class Ticker:

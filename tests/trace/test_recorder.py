@@ -28,6 +28,7 @@ from tracekit.results import Result, Verdict
 from tracekit.trace.context import HEADER
 from tracekit.trace.recorder import Recorder
 from tracekit.trace.run import Run
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 CLOCKS = ["clock.lamport", "clock.vector", "channel.delivery"]
@@ -82,6 +83,8 @@ def test_clocks_are_the_ones_that_happens_before_gives(
     assert found == [{p: n for p, n in v.items() if p in f} for v, f in zip(wanted, found, strict=True)]
     assert not any(n for v, f in zip(wanted, found, strict=True) for p, n in v.items() if p not in f)
     if steps:
+        assert judged(trace)["clock.vector"].verdict is Verdict.HOLDS
+    if trace.is_kind(Kind.RECEIVE).any():
         assert judged(trace).exit_code == 0
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -203,7 +203,7 @@ def command(
             inputs.errors[paths[0]] = error
             _warn(str(error))
             continue
-        result = replace(result, notes=(*_skipped_beside(paths, inputs.skipped), *unmatched))
+        result = replace(result, notes=(*result.notes, *unmatched))
         run = CheckedRun(result, paths)
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         pages += [(result, execution)] if report else []
@@ -229,12 +229,6 @@ def command(
     if checked:
         _log(summarize(outcome, style, verbose, width(), reported), shown)
     return outcome.exit_code
-
-
-def _skipped_beside(paths: Sequence[str], skipped: Mapping[str, str]) -> list[str]:
-    """A note for each skipped file in or below the folders of a run's files, since it may belong to that run."""
-    folders = {Path(path).parent for path in paths}
-    return [f"{path} is skipped: {why}" for path, why in skipped.items() if not folders.isdisjoint(Path(path).parents)]
 
 
 @contextmanager

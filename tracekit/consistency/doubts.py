@@ -201,8 +201,11 @@ def _unclosed_log(execution: Execution) -> Statement | None:
     One file without times is no such log: its lines are taken to be in the order of their events.
     """
     trace, gaps = execution.trace, execution.derive(Gaps)
-    if len(trace.accounts) > 1 and not gaps.marked_complete:
-        return _events_missing("one of the logs is not marked complete")
+    unclosed = {trace.processes[code] for code in unique(execution.operations.process)} - trace.closed
+    if gaps.marked_complete or not unclosed:
+        return None
+    if len(trace.accounts) > 1:
+        return _events_missing(f"the log of {min(unclosed)} is not marked complete")
     by_lines = execution.operations.real_time.column is None and not from_several_logs(execution)
     return None if by_lines and not trace.is_kind(Kind.RECEIVE).any() else gaps.cut_file
 

@@ -89,7 +89,16 @@ def read_runs(
             inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
     _share_help(inputs.errors)
+    if inputs.skipped:
+        inputs.runs = {_note_skipped(run, files, inputs.skipped): files for run, files in inputs.runs.items()}
     return inputs
+
+
+def _note_skipped(run: Trace, files: Sequence[str], skipped: Mapping[str, str]) -> Trace:
+    """Notes each skipped file in or below the folders of a run's files, since it may belong to that run."""
+    folders = {Path(file).parent for file in files}
+    beside = (path for path in skipped if not folders.isdisjoint(Path(path).parents))
+    return replace(run, notes=tuple(f"{path} is skipped: {skipped[path]}" for path in beside))
 
 
 def read_run(

@@ -116,7 +116,8 @@ def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) 
     else:
         blocks.append(_families(result, holds, width))
     blocks += waterfalls(result, width, style)
-    blocks += [_measurements_block(result, verbose, width, brief), _assumptions_block(result, verbose, width)]
+    closing = [_measurements_block(result, verbose, width, brief), _assumptions_block(result, verbose, width)]
+    blocks += ["\n".join(filter(None, closing))] if brief else closing
     return "\n\n".join(block for block in blocks if block)
 
 

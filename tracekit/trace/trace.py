@@ -181,6 +181,8 @@ class Trace:
     fragment: set if other files may record the same processes during the same period.
     accounts: for each input, what became of its lines.
     numbered: whether `seq` was recorded, rather than counted by the reader.
+    closed: in joined logs, the processes whose own logs are all complete.
+    notes: a sentence for each file beside the run's own that was skipped.
     """
 
     processes: tuple[str, ...]
@@ -198,6 +200,8 @@ class Trace:
     fragment: Fragment | None = None
     accounts: tuple[Account, ...] = field(default=(), kw_only=True)
     numbered: bool = field(default=True, kw_only=True)
+    closed: frozenset[str] = field(default=frozenset(), kw_only=True)
+    notes: tuple[str, ...] = field(default=(), kw_only=True)
 
     def __post_init__(self) -> None:
         for array in (self.process, self.seq, self.kind):

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import tracekit
 from tests.mappings.drafts.logs import calls, drafted, iso, row, run
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -71,3 +72,9 @@ def test_keys_within_jepsens_values_need_no_question() -> None:
     ]
     assert "exit 0" in run(f"analyze {drafted('log', lines)}")
     assert "unsure" not in Path("log.toml").read_text()
+
+
+def test_a_clock_without_a_unit_may_have_that_of_the_durations(tmp_path: Path) -> None:
+    rows = ["client,op,key,value,start,took_ms", "a,put,x,1,0,5", "b,put,x,2,10,5", "c,get,x,1,20,5"]
+    (tmp_path / "calls.csv").write_text("\n".join(rows) + "\n")
+    assert tracekit.analyze(tmp_path / "calls.csv", format="infer").verdict != "holds"

@@ -217,7 +217,9 @@ class _Trial:
             chosen, took, others = self.log.units[path], [int(text) for text in self.of["duration"] if text], []
             for unit in ("ns", "us", "ms", "s"):
                 scale = (UNITS[unit] / UNITS[chosen]) ** sign
-                if round(scale) == 1000 and not self.overlaps(stamp, scale):
+                if sign < 0 and unit != chosen and unit == self._stated_unit("duration"):
+                    others.append(_in_unit(path, unit, "the durations are in that unit"))
+                elif round(scale) == 1000 and not self.overlaps(stamp, scale):
                     others.append(_in_unit(path, unit, "the calls would still fit between each other"))
                 elif scale < 1 and crowded and not self.is_anonymous and self.overlaps(stamp, scale * 1000) > 0.25:
                     others.append(_in_unit(path, unit, "the calls of one process overlap"))
@@ -225,6 +227,10 @@ class _Trial:
                     others.append(_in_unit(path, unit, "the calls would be slow"))
             if others:
                 yield Doubt("unsure", target, others)
+
+    def _stated_unit(self, target: str) -> str | None:
+        (path,) = self.sources(target)
+        return None if self.log.has_guessed_unit(path) else self.log.units.get(path)
 
     def overlaps(self, stamp: str, scale: float) -> float:
         """Returns the share of calls that overlap the previous one of their process, if durations are scaled."""
