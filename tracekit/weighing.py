@@ -64,9 +64,9 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
                 doubts += _possible_reversals(affected, guess, other)
             elif PASS in other.reverses:
                 doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
-            elif violated := [result for result in affected if result.verdict is Verdict.VIOLATED]:
-                names = {result.check for result in violated}
-                doubts += _reversals(violated, judge(_under(other, execution), names), guess, other)
+            elif failing := [r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)]:
+                names = {result.check for result in failing}
+                doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
     weighed = {result.check: result for result in results}
     for doubt in doubts:
         weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)

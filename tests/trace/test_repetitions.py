@@ -83,3 +83,11 @@ def test_a_repeated_line_with_a_call_and_its_response(fraction, expected, tmp_pa
     )
     result = tracekit.analyze(tmp_path / "calls.csv", format=str(tmp_path / "calls.toml"), model="counter")
     assert result.verdict == expected
+
+
+def test_a_repeat_that_leaves_a_history_undecided_is_named(tmp_path):
+    calls = ["invoke write 1", "ok write 1", "invoke read nil", "invoke read nil", "ok read 1"]
+    lines = ["{{:process 0 :type :{} :f :{} :value {}}}\n".format(*call.split()) for call in calls]
+    (tmp_path / "history.edn").write_text("".join(lines))
+    assert tracekit.analyze(tmp_path / "history.edn")["consistency.linearizable"].tried[-1] == "if not: --repeats drop"
+    assert tracekit.analyze(tmp_path / "history.edn", repeats="drop").verdict == "holds"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from tracekit.base.arrays import unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
@@ -158,6 +159,8 @@ def leader_completeness(raft: Raft) -> Finding:
 def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
     applied = is_recorded(raft.execution, "raft.apply_index")
+    if applied and len(unique(raft.applied.index)) == len(raft.applied):  # No two applications can be compared.
+        applied = not len(raft.logs.committed_entries)
     entries = raft.applied if applied else raft.logs.committed_entries
 
     def describe(alike: Applied) -> Violation:
@@ -186,5 +189,5 @@ def state_machine_safety(raft: Raft) -> Finding:
         or raft.merely_counts("raft.apply_digest", "raft.apply_index"),
         unit=f"{'applied' if applied else 'committed'} entry",
         method="entries applied, by index" if applied
-        else "committed entries, by index, since applications are not recorded",
+        else "committed entries, by index, since no applications can be compared",
     )  # fmt: skip
