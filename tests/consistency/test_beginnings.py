@@ -216,3 +216,10 @@ def test_staleness_and_durability_follow_the_same_rules() -> None:
         for kind in ("invoke", "ok"):
             builder.add({"process": "a", "kind": kind, "f": f, "value": value, **marks})
     assert every(builder.build(), "counter:initial=5")["consistency.durability"].verdict is Verdict.HOLDS
+
+
+def test_a_transaction_that_read_the_value_of_a_later_aborted_one_does_not_pass(tmp_path) -> None:
+    lines = ["1 :type :invoke :value [[:r :x nil]]", "1 :type :ok :value [[:r :x 1]]"]
+    lines += ["0 :type :invoke :value [[:w :x 1]]", "0 :type :fail :value [[:w :x 1]]"]
+    (tmp_path / "history.edn").write_text("".join(f"{{:f :txn :process {line}}}\n" for line in lines))
+    assert tracekit.analyze(tmp_path / "history.edn").verdict is Verdict.UNKNOWN

@@ -56,7 +56,9 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
         values[earliest.key] = earliest.value
     values[first.key] = first.value
     value = txns.values.text(seen[0]) if len(seen) == 1 else None
-    written = bool(isin(seen[seen != NIL], writes.value[~txns.failed[writes.txn]]).any())
+    # An aborted read may be listed before its write, so failed writes count too, unless they write the usual start, 0.
+    counted = ~txns.failed[writes.txn] | ~txns.values.matching("^0$")[writes.value]
+    written = bool(isin(seen[seen != NIL], writes.value[counted]).any())
     if txns.any_initial:
         assumption = Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
     elif value is None or written or txns.execution.derive(doubts_of).missing:
