@@ -78,3 +78,11 @@ def test_a_clock_without_a_unit_may_have_that_of_the_durations(tmp_path: Path) -
     rows = ["client,op,key,value,start,took_ms", "a,put,x,1,0,5", "b,put,x,2,10,5", "c,get,x,1,20,5"]
     (tmp_path / "calls.csv").write_text("\n".join(rows) + "\n")
     assert tracekit.analyze(tmp_path / "calls.csv", format="infer").verdict != "holds"
+
+
+@pytest.mark.parametrize("clocks", [['{"A": 1}', '{"B": 1, "C": 0}'], ["[1, 0, 0]", "[0, 1, 0]"], ["1|0", "0|1"]])
+def test_other_clocks_carry_no_pass_for_vectors_that_the_draft_leaves_out(clocks: list[str], tmp_path: Path) -> None:
+    send, receive = ('"{}"'.format(clock.replace('"', '""')) for clock in clocks)  # B forgets to merge
+    rows = ["node,event,msg_id,lamport,vector_clock", f"A,send,m1,1,{send}", f"B,recv,m1,2,{receive}"]
+    (tmp_path / "run.csv").write_text("\n".join(rows) + "\n")
+    assert tracekit.analyze(tmp_path / "run.csv", format="infer").verdict != "holds"

@@ -377,6 +377,14 @@ class _Trial:
         elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
             question = "Only sends and receives are checked. Are there clocks, or fields of a protocol? Map them."
             yield Doubt("unread", "kind", question)
+        elif "vclock" not in self.targets and (path := self.unused_vector_clock()):
+            yield Doubt("unread", "kind", f"`{path}` looks like a vector clock. Map it to `vclock`, to check it.")
+
+    def unused_vector_clock(self) -> str | None:
+        """Returns a column that has the name of a vector clock and several numbers in a cell, if no line uses it."""
+        named = (path for path in self.spare if rank(re.split(r"[.\[]", path)[0], "vclock") is not None)
+        several = re.compile(r"\d\D*[,;|]\D*\d")
+        return next((path for path in named if any(several.search(cell or "") for cell in self.spare[path])), None)
 
     def other_subject(self) -> str | None:
         """Returns what the log's words show it to be about, if that is something that has checks of its own."""
