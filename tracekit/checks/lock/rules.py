@@ -8,7 +8,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize
+from tracekit.base.arrays import Int64, factorize, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
@@ -325,10 +325,21 @@ def fencing(locks: Locks) -> Finding:
             )
             for at in without.at[:1]
             if len(writes)
-        ),
+        )
+        or _grants_without_token(locks, holdings, grants),
         doubt=holdings.doubt or locks.doubt(accepted.at[locks.unnamed[accepted.at]]),
         rests_on=(holdings.order,) if len(grants) > 0 else (),
     )
+
+
+def _grants_without_token(locks: Locks, holdings: Holdings, numbered: _Numbered) -> tuple[Statement, ...]:
+    """A reason if an exclusive grant lacks the token that other grants of its lock have."""
+    exclusive = holdings.all[holdings.all.begun & (holdings.mode == EXCLUSIVE) & ~holdings.vague_ones[:-1]]
+    at = exclusive.at[isin(exclusive.lock, numbered.sequence) & ~isin(exclusive.at, numbered.at)]
+    if not len(at):
+        return ()
+    sentence = f"{count(len(at), 'grant')} without lock.token (first: {locks.event(at[0])})"
+    return (Statement(Why.FIELD_MISSING, sentence),)
 
 
 def _writes(locks: Locks) -> _Numbered:
