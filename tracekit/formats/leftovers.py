@@ -17,7 +17,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
-from tracekit.formats.text import Clues
+from tracekit.formats.text import GARBAGE, Clues
 from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words, word_list
 from tracekit.trace.guesses import ANY_FIELD
@@ -51,7 +51,6 @@ _STACK_TRACE = re.compile(
 )
 _SOURCE_CODE = re.compile(r"(?:\t|  )\s*(?:(?:with|raise|return|await|if|for|assert|yield) |[\w., ]+(?:\(| = ))")
 _SMALL_WORDS = frozenset(word for word in word_list("fillers") if len(word) <= 4 and word not in ("ok", "got", "sent"))
-_GARBAGE = re.compile(r"[\x00-\x08\x0e-\x1a\x1c-\x1f\ufffd]")
 _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
 
@@ -137,7 +136,7 @@ class Judge:
             return (ANY_FIELD,)
         if not clues.by_likeness:
             return ()
-        if _GARBAGE.search(line) or self._is_part(line, shape):
+        if re.search(GARBAGE, line) or self._is_part(line, shape):
             return (ANY_FIELD,)
         if _STACK_TRACE.match(line) and self._message(shape) not in self.messages:
             return ()

@@ -27,6 +27,8 @@ from tracekit.trace.trace import SetAside, SetAsides
 HEAD = 1 << 16
 """A format is recognised by this many bytes from the start of the file."""
 INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
+GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f" + "\ufffd]"
+"""Matches a character that no line of text has, in Python and in RE2."""
 BROKEN_JSON = r'"\s*:\s*["\d\[{tfn-]|^\s*\{|[\d"el\]}]\}\s*$'
 """Finds the remains of a JSON object in a line."""
 CLOSES_QUOTE = r'^(?:[^"]*"[^"]*")*[^"]*"[^"]*$'

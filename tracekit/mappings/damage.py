@@ -9,11 +9,10 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.formats.text import Rejects
+from tracekit.formats.text import GARBAGE, Rejects
 from tracekit.mappings.rows import Table
 from tracekit.trace.columns import numbers_of
 
-GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f\x{fffd}]"
 DAMAGED = "the line is garbled, or has the start of another line in it"
 _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
 
