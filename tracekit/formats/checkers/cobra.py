@@ -33,7 +33,8 @@ def _intact_prefix(data: bytes) -> tuple[int, int]:
     """Returns the length of the prefix that consists of whole transactions, and the size of the time in S and C."""
 
     def end(time: int) -> int:
-        match = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32})*+C\1.{%d})*+" % (time, time), data)
+        # Before Python 3.11.5, *+ keeps what a failed repetition consumed, unless a last branch such as (?!) resets it.
+        match = re.match(rb"(?s)(?:S(.{8}).{%d}(?:W.{24}|R.{32}|(?!))*+C\1.{%d}|(?!))*+" % (time, time), data)
         return match.end() if match else 0
 
     return max((end(time), time) for time in (0, 8))
