@@ -34,7 +34,9 @@ def test_code_and_commands(folder: Path) -> None:
     (code,) = blocks("python")
     subprocess.run([sys.executable, "-c", code], cwd=folder, check=True, timeout=60)
     shell("true", folder)  # makes the folder of commands
-    (folder / "bin/python").symlink_to(sys.executable)
+    python = folder / "bin/python"  # A link would leave the virtual environment.
+    python.write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')
+    python.chmod(0o755)
     commands = [line for block in blocks("sh") for line in block.splitlines()]
     assert len(commands) == 7
     for command in commands:
