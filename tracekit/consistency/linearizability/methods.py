@@ -8,7 +8,7 @@ from functools import partial
 
 from tracekit.base.arrays import Bool
 from tracekit.consistency.findings import Findings
-from tracekit.consistency.linearizability import registers, revisions
+from tracekit.consistency.linearizability import appends, registers, revisions
 from tracekit.consistency.linearizability.containers import distinct, growing
 from tracekit.consistency.linearizability.repeated import beam, queues, stacks
 from tracekit.consistency.linearizability.search import exhaustive
@@ -29,7 +29,8 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     """Judges every key with the first method that accepts it.
 
     The store's own revisions may already be a linearization. Zones and containers need values that are written or
-    inserted only once. Other long queues and stacks are swept, and everything else is searched.
+    inserted only once. Reads of a string show the order of its appends. Other long queues and stacks are swept,
+    and everything else is searched.
     """
     choice, left = subhistories.history.choice, subhistories.sizes > 0
     findings = Findings()
@@ -47,6 +48,8 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     by_number = (~unique | asserted) & (subhistories.actions.calls is None)
     take("revisions", "order of revisions (the store's own)", by_number, revisions.decide)
     take("zones", "zones (unique values)", unique, registers.decide)
+    spelled = "chains of appends (reads show their order)"
+    take("appends", spelled, appends.decidable(subhistories), partial(appends.decide, budget=budget))
     by_size = "reads by size (a set that only grows)"
     take("growing sets", by_size, growing.decidable(subhistories), growing.decide)
     contained = "decrease and conquer (no value inserted twice)"

@@ -26,6 +26,9 @@ from tracekit.history.operations import BEGINNING, NEVER, out_of_turn, overlappi
 MAX_OPERATIONS = 200_000
 """Keys with more operations skip the search for the smallest skew that would excuse them."""
 
+MAX_SEARCHED = 1000
+"""So do longer keys that need the search. At the largest skew, all their operations would be open at once."""
+
 CLOCKLESS_BUDGET_S = 3.0
 """The budget for confirming violations without the clocks. That search has little order to prune with."""
 
@@ -165,6 +168,8 @@ def find_excusing_skew(subhistories: Subhistories, key: int, skew: int, budget: 
     a = ordered.actions
     if unclear[key]:
         return {}
+    if len(a.end) > MAX_SEARCHED and not registers.written_once(ordered)[key]:
+        return {"broken_with_skew_ns": skew}
 
     def broken(skew_ns: int) -> bool | None:
         budget.take(registers.SETUP_STEPS + 5 * len(a.end))

@@ -7,12 +7,13 @@ An operation may take effect if the value satisfies its guard. It then keeps the
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, Actions
 from tracekit.history.models.model import Model
@@ -87,9 +88,7 @@ def assignments_of(
     write, append, delete = ((function == one) & ~failed for one in (WRITE, APPEND, DELETE))
     np.copyto(effect, given, where=write)
     effect[append], argument[append] = COMPUTED, given[append]
-    distinct, of = factorize(given[append])
     wrong = (function < 0) & ~failed
-    wrong[append] = ~np.array([values.is_text(int(code)) for code in distinct], np.bool_)[of]
     contradictory, unread = np.zeros(n, np.bool_), []
     for name, calls in (("write", write), ("append", append)):
         unfit, ignored = contradicting(calls & ok, given, returned, values)
@@ -114,17 +113,18 @@ def assignments_of(
         wrong |= took & (old < 0)
         contradictory |= unfit
         conditional = took | refused
+    values, began = values.with_text("null" if initial in (None, "any") else initial)
+    if append.any():
+        values = replace(values, demanded=np.concatenate([equals[equals > ABSENT], differs[differs > ABSENT]]))
+        wrong[append] = ~values.are_strings(given[append])
     wrong = (wrong | contradictory) & ~lost
     kept = (read & ~(nil_any & (returned == ABSENT))) | write | append | delete | conditional
     kept &= ~wrong & ~lost
     where = np.flatnonzero(kept)
     checked = np.flatnonzero(kept & ((equals != ANY) | (differs != ANY)) & (ok | failed))
     or_equals = np.full(n, ANY, np.int64)
-    if model.empty_is_absent and '""' in values.codes:
-        or_equals[equals == values.codes['""']] = ABSENT
-    if append.any():
-        values = values.demanding(unique(np.concatenate([equals[where], differs[where]])).tolist())
-    values, began = values.with_text("null" if initial in (None, "any") else initial)
+    if model.empty_is_absent:
+        or_equals[isin(equals, values.find('""'))] = ABSENT
     chosen = where if len(where) < n else slice(None)  # Most histories keep every operation, and need no copies.
     return Actions(
         where,

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import bisect
+import itertools
 import json
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Sequence
 from dataclasses import field, replace
+from functools import cached_property
 from typing import Any, NoReturn
 
 import numpy as np
 import orjson
 
-from tracekit.base.arrays import Int64, factorize
+from tracekit.base.arrays import Bool, Bytes, Int64, factorize, unique
 from tracekit.base.immutable import immutable
 from tracekit.history.operations import Operations
 from tracekit.trace.columns import Column
@@ -80,22 +82,34 @@ class Values:
     Attributes
     ----------
     texts: the canonical JSON of each code, starting with ``null``. If the values are numbers, it has only that.
-    codes: the inverse of `texts`; empty if the values are numbers.
     numbers: if the values are numbers, code c stands for ``numbers[c - 1]``.
-    demanded: if strings are appended to, the sorted strings that some operation expects; None for any.
+    demanded: if strings are appended to, the codes that some operation expects; None for any.
     other: if the values are numbers, the JSON of one extra value, which has the last code.
     unseen: once it is needed, the one code for all strings that are not a prefix of a demanded one.
     """
 
     texts: list[str]
-    codes: dict[str, int]
     numbers: Sequence[int] | Int64 | None = None
-    demanded: Sequence[str] | None = None
+    demanded: Int64 | None = None
     other: str | None = None
     unseen: list[int] = field(default_factory=list)
 
     def __len__(self) -> int:
         return len(self.texts) if self.numbers is None else len(self.numbers) + 1 + (self.other is not None)
+
+    @cached_property
+    def codes(self) -> dict[str, int]:
+        """The inverse of `texts`; empty if the values are numbers."""
+        return {} if self.numbers is not None else dict(zip(self.texts, itertools.count())) | {"null": ABSENT}
+
+    @cached_property
+    def encoded(self) -> tuple[Bytes, Int64]:
+        """The `texts` so far in UTF-8, and the offset of each one and of their end."""
+        whole = "".join(self.texts)
+        data = whole.encode(errors="surrogatepass")
+        parts = self.texts if len(data) == len(whole) else [text.encode(errors="surrogatepass") for text in self.texts]
+        sizes = np.fromiter(map(len, parts), np.int64, len(parts))
+        return np.frombuffer(data, np.uint8), np.append(0, np.cumsum(sizes))
 
     def text(self, code: int) -> str:
         """Formats a value for a sentence: ``3``, ``"x"`` or ``nil``."""
@@ -122,7 +136,7 @@ class Values:
     def find(self, *texts: str) -> list[int]:
         """The codes of those canonical JSON strings that occur."""
         if self.numbers is None:
-            return [self.codes[text] for text in texts if text in self.codes]
+            return [self.texts.index(text) for text in texts if text in self.texts]
         wanted = [int(text) for text in texts if text.lstrip("-").isdecimal()]
         if isinstance(self.numbers, range):
             return [number + 1 for number in wanted if number in self.numbers]
@@ -132,15 +146,14 @@ class Values:
         """The same codes in a dictionary to which any value can be added."""
         if self.numbers is None:
             return self
-        texts = ["null", *map(str, self.numbers)]
-        return Values(texts, {text: code for code, text in enumerate(texts)})
+        return Values(["null", *map(str, self.numbers)])
 
     def with_text(self, text: str) -> tuple[Values, int]:
         """A dictionary that also has one more value, and the code of that value."""
         if text == "null":
             return self, ABSENT
         if self.numbers is None:
-            return self, self.code(text)
+            return self, (self.find(text) or [self.code(text)])[0]
         number = int(text) if text.lstrip("-").isdecimal() else None
         place = np.flatnonzero(np.asarray(self.numbers) == number)
         return (self, int(place[0]) + 1) if len(place) else (replace(self, other=text), len(self))
@@ -156,23 +169,24 @@ class Values:
         if state != ABSENT and not self.is_text(state):
             return ()
         old = "" if state == ABSENT else orjson.loads(self.texts[state])
-        new = old + orjson.loads(self.texts[argument])
+        new = orjson.dumps(old + orjson.loads(self.texts[argument])).decode()
         if self.demanded is not None:
-            place = bisect.bisect_left(self.demanded, new)
-            if place == len(self.demanded) or not self.demanded[place].startswith(new):
+            expected, unclosed = self._demanded_texts, new[:-1]
+            place = bisect.bisect_left(expected, unclosed)
+            if place == len(expected) or not expected[place].startswith(unclosed):
                 return (self._unseen(),)
-        return (self.code(orjson.dumps(new).decode()),)
+        return (self.code(new),)
+
+    @cached_property
+    def _demanded_texts(self) -> list[str]:
+        assert self.demanded is not None, "the caller has checked"
+        return sorted(self.texts[code] for code in unique(self.demanded).tolist())
 
     def _unseen(self) -> int:
         if not self.unseen:
             self.unseen.append(len(self.texts))
             self.texts.append("a text that no read answered")  # No value of a trace has this code.
         return self.unseen[0]
-
-    def demanding(self, codes: Iterable[int]) -> Values:
-        """A copy that records which values the operations expect."""
-        texts = sorted({orjson.loads(self.texts[code]) for code in codes if code > 0 and self.is_text(code)})
-        return replace(self, demanded=texts)
 
     def refusal(self, state: int, argument: int) -> str:
         """Why nothing can be appended to a value."""
@@ -187,22 +201,37 @@ class Values:
         except ValueError:  # This is not JSON, so it is treated as an opaque value.
             return False
 
+    def are_strings(self, codes: Int64) -> Bool:
+        """Like `is_text`, for many codes."""
+        if self.numbers is not None or not len(codes):
+            return np.zeros(len(codes), np.bool_)
+        return self._strings[codes]
+
+    @cached_property
+    def _strings(self) -> Bool:
+        """Which of the `texts` so far are strings. Only those with escapes or stray quotes are parsed."""
+        data, offsets = self.encoded
+        special = np.flatnonzero((data == ord('"')) | (data == ord("\\")) | (data < ord(" ")))
+        last = len(data) - 1
+        quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (data[offsets[1:] - 1] == ord('"'))
+        for code in np.flatnonzero(quoted & (np.diff(np.searchsorted(special, offsets)) != 2)).tolist():
+            quoted[code] = self.is_text(code)
+        return quoted
+
 
 def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
     """The codes of the invoked and the returned values, and their dictionary. O(m)."""
     n = len(operations)
     invoked, returned = operations.invoked, operations.returned
     if invoked is None or returned is None:
-        return np.zeros(n, np.int64), np.zeros(n, np.int64), Values(["null"], {"null": ABSENT})
+        return np.zeros(n, np.int64), np.zeros(n, np.int64), Values(["null"])
     if invoked.texts is not None:
         texts = ["null", *invoked.texts.to_pylist()]
-        codes = {text: code for code, text in enumerate(texts) if code}
         # A recorder may write the string null, which means the same as no value.
-        null = codes.get("null", -1)
-        codes["null"] = ABSENT
+        null = texts.index("null", 1) if texts.count("null") > 1 else -1
         first, second = (np.where(c.present, c.values + 1, ABSENT).astype(np.int64) for c in (invoked, returned))
         first[first == null], second[second == null] = ABSENT, ABSENT
-        return first, second, Values(texts, codes)
+        return first, second, Values(texts)
     return _coded_numbers(invoked, returned)
 
 
@@ -218,4 +247,4 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
         numbers, of = factorize(used)
         codes = np.zeros(len(both), np.int64)
         codes[present] = of + 1
-    return codes[: len(invoked)], codes[len(invoked) :], Values(["null"], {}, numbers)
+    return codes[: len(invoked)], codes[len(invoked) :], Values(["null"], numbers)

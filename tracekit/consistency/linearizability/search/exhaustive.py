@@ -23,6 +23,9 @@ from tracekit.trace.memory import installed
 MAX_SHOWN = 12
 """A witness shows only this many of a core's last operations. Its facts name them all."""
 
+COUNTS_BEFORE = ("operations_before", "completed_before")
+"""The facts of a violation that count operations from the beginning of its key."""
+
 LOGGED = 10_000
 """Searches of up to this many operations log the path to every configuration, for certificates."""
 

@@ -1,0 +1,159 @@
+"""Splits the strings that reads returned into a put and the appends after it.
+
+`calls` has one row per operation, sorted by key, then kind, then time: reads by their end, and the others by their
+start. `text` holds the strings. A *chain* is a put, the appends that reads showed after it, and those reads.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.kernels.engine import kernel
+
+Array = NDArray[np.int64]
+Text = NDArray[np.uint8]
+
+PUT, APPEND, CRASHED_APPEND, READ, KINDS = 0, 1, 2, 3, 4
+
+# The fields of `calls`. OFFSET and SIZE locate the string in `text`. NIL is 1 for a put or a read of nil.
+START, END, OFFSET, SIZE, NIL = 0, 1, 2, 3, 4
+
+# The fields of `chains`. ROOT is the put of the operation's chain, or -1, and LENGTH the length of the string after it.
+# PARENT is the update before an append. For a put, TIP is the last update of its chain, SPELLED the offset of the
+# string after that update, and SINCE the latest start among the updates. For an append, REACH is the latest end so far.
+ROOT, LENGTH, PARENT, TIP, SPELLED, SINCE, REACH = 0, 1, 2, 3, 4, 5, 6
+FIELDS = 7
+
+STEPS_PER_CALL = 500
+"""The candidates that may be compared for each operation of a key, on average. This keeps the time linear."""
+
+
+@kernel
+def same(text: Text, one: int, other: int, size: int) -> bool:
+    """Whether the bytes at two offsets are equal."""
+    if size and text[one + size - 1] != text[other + size - 1]:
+        return False
+    for at in range(size):  # noqa: SIM110 - numba cannot compile a generator
+        if text[one + at] != text[other + at]:
+            return False
+    return True
+
+
+@kernel
+def continues(calls: Array, chains: Array, text: Text, append: int, read: int, length: int) -> bool:
+    """Whether an append is in no chain yet, and its piece follows the first `length` bytes of a read."""
+    size = calls[SIZE, append]
+    if chains[ROOT, append] >= 0 or size == 0 or length + size > calls[SIZE, read]:
+        return False
+    return same(text, calls[OFFSET, append], calls[OFFSET, read] + length, size)
+
+
+@kernel
+def next_append(
+    calls: Array, chains: Array, text: Text, limits: Array, read: int, length: int, since: int, steps: Array
+) -> int:
+    """The append that most likely follows the first `length` bytes of a read, and did not end before `since`; or -1.
+
+    It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends first.
+    """
+    low, high = limits[APPEND], limits[CRASHED_APPEND]
+    while low < high:
+        middle = (low + high) // 2
+        if chains[REACH, middle] < since:
+            low = middle + 1
+        else:
+            high = middle
+    best, until = -1, calls[END, read]
+    for append in range(low, limits[CRASHED_APPEND]):
+        if calls[START, append] > until:
+            break
+        steps[0] -= 1
+        if calls[END, append] >= since and continues(calls, chains, text, append, read, length):
+            longer = calls[SIZE, append] - calls[SIZE, best]
+            if best < 0 or longer > 0 or (longer == 0 and calls[END, append] < calls[END, best]):
+                best, until = append, min(until, calls[END, append])
+    append = limits[READ] - 1
+    while best < 0 and append >= limits[CRASHED_APPEND]:
+        steps[0] -= 1
+        if continues(calls, chains, text, append, read, length):
+            best = append
+        append -= 1
+    return best
+
+
+@kernel
+def joins(calls: Array, chains: Array, text: Text, limits: Array, put: int, read: int, steps: Array) -> bool:
+    """Whether a read returned a string of a put's chain. The chain is extended as far as the read shows."""
+    size, tip, since = calls[SIZE, read], chains[TIP, put], chains[SINCE, put]
+    if size < calls[SIZE, put] or calls[NIL, read] > calls[NIL, put]:
+        return False
+    if not same(text, chains[SPELLED, put], calls[OFFSET, read], min(size, chains[LENGTH, tip])):
+        return False
+    if size <= chains[LENGTH, tip]:
+        while chains[LENGTH, tip] > size:
+            steps[0] -= 1
+            tip = chains[PARENT, tip]
+        return bool(chains[LENGTH, tip] == size)
+    while chains[LENGTH, tip] < size:
+        append = next_append(calls, chains, text, limits, read, chains[LENGTH, tip], since, steps)
+        if append < 0:
+            while tip != chains[TIP, put]:
+                chains[ROOT, tip] = -1
+                tip = chains[PARENT, tip]
+            return False
+        chains[ROOT, append], chains[PARENT, append] = put, tip
+        chains[LENGTH, append] = chains[LENGTH, tip] + calls[SIZE, append]
+        tip, since = append, max(since, calls[START, append])
+    chains[TIP, put], chains[SPELLED, put], chains[SINCE, put] = tip, calls[OFFSET, read], since
+    return True
+
+
+@kernel
+def split_reads(calls: Array, text: Text, bounds: Array, chains: Array) -> None:
+    """Assigns the reads of each key to chains, up to the first one that fits none.
+
+    bounds: the first row of each key and kind, and then the number of rows.
+    chains: filled with -1.
+    """
+    limits, steps = np.zeros(KINDS, np.int64), np.zeros(1, np.int64)
+    for first in range(0, len(bounds) - 1, KINDS):
+        for put in range(bounds[first + PUT], bounds[first + APPEND]):
+            chains[ROOT, put], chains[TIP, put], chains[LENGTH, put] = put, put, calls[SIZE, put]
+            chains[SPELLED, put], chains[SINCE, put] = calls[OFFSET, put], calls[START, put]
+        for append in range(bounds[first + APPEND], bounds[first + CRASHED_APPEND]):
+            chains[REACH, append] = calls[END, append]
+            if append > bounds[first + APPEND]:
+                chains[REACH, append] = max(calls[END, append], chains[REACH, append - 1])
+        # The puts below limits[PUT] and the crashed appends below limits[READ] began before the read ended.
+        limits[PUT], limits[APPEND] = bounds[first + PUT], bounds[first + APPEND]
+        limits[CRASHED_APPEND], limits[READ] = bounds[first + CRASHED_APPEND], bounds[first + CRASHED_APPEND]
+        steps[0] = STEPS_PER_CALL * (bounds[first + KINDS] - bounds[first])
+        for read in range(bounds[first + READ], bounds[first + KINDS]):
+            while limits[PUT] < bounds[first + APPEND] and calls[START, limits[PUT]] <= calls[END, read]:
+                limits[PUT] += 1
+            while limits[READ] < bounds[first + READ] and calls[START, limits[READ]] <= calls[END, read]:
+                limits[READ] += 1
+            put, overwritten = limits[PUT] - 1, calls[START, bounds[first]]
+            while put >= bounds[first] and steps[0] > 0:
+                steps[0] -= 1
+                if calls[END, put] >= overwritten and joins(calls, chains, text, limits, put, read, steps):
+                    chains[ROOT, read], chains[LENGTH, read] = put, calls[SIZE, read]
+                    break
+                if calls[END, put] < calls[START, read]:
+                    overwritten = max(overwritten, calls[START, put])
+                put -= 1
+            if chains[ROOT, read] < 0:
+                break
+
+
+@kernel
+def first_conflicts(order: Array, key: Array, start: Array, end: Array, time_out: Array) -> None:
+    """Lowers each key's time to the end of every operation that the order puts after one that began later than that."""
+    latest = 0
+    for position in range(len(order)):
+        row = order[position]
+        if position == 0 or key[row] != key[order[position - 1]] or start[row] > latest:
+            latest = start[row]
+        if end[row] < latest:
+            time_out[key[row]] = min(time_out[key[row]], end[row])
