@@ -6,7 +6,7 @@ Linearizability is local: a history is linearizable if every subhistory is (Herl
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -183,9 +183,20 @@ def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
 
 def single_key(subhistories: Subhistories, key: int) -> Subhistories:
     """The subhistory of one key, which becomes key 0."""
-    part = select_entries(subhistories, subhistories.key == key)
-    initial = subhistories.initial[key : key + 1]
-    return replace(part, key=np.zeros(len(part.key), np.int64), names=[subhistories.names[key]], initial=initial)
+    return _as_only_key(select_entries(subhistories, subhistories.key == key), key)
+
+
+def each_key(subhistories: Subhistories) -> Iterator[tuple[int, Subhistories]]:
+    """Yields each key that has operations, with its `single_key`. O(n log n) in all."""
+    order, sizes = order_by(subhistories.key), subhistories.sizes
+    ends = np.cumsum(sizes)
+    for key in np.flatnonzero(sizes).tolist():
+        yield key, _as_only_key(select_entries(subhistories, order[ends[key] - sizes[key] : ends[key]]), key)
+
+
+def _as_only_key(part: Subhistories, key: int) -> Subhistories:
+    initial = part.initial[key : key + 1]
+    return replace(part, key=np.zeros(len(part.key), np.int64), names=[part.names[key]], initial=initial)
 
 
 def of_keys(subhistories: Subhistories, chosen: Bool) -> Subhistories:

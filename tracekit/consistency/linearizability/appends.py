@@ -43,7 +43,8 @@ def decidable(subhistories: Subhistories) -> Bool:
     value = _value(subhistories)
     others = (value != ABSENT) & ~a.values.are_strings(value)
     initial = subhistories.initial
-    return keys & ~subhistories.having(conditional | others) & ((initial == ABSENT) | a.values.are_strings(initial))
+    keys &= (initial == ABSENT) | a.values.are_strings(initial)
+    return keys & ~subhistories.having(conditional | others)
 
 
 def _value(subhistories: Subhistories) -> Int64:
