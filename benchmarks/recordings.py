@@ -174,36 +174,42 @@ def crowd(path: Path, n: int, processes: int) -> None:
     write(path, pa.table(columns).take(np.argsort(times, kind="stable")))
 
 
+def _exchange(draws: Any, events: Any, vectors: Any, waiting: Any) -> None:
+    """A kernel. Each row of `draws` has a process, a peer and a number below 10; `events` gets the other columns."""
+    last, size = np.full(len(waiting), -1), np.zeros(len(waiting), np.int64)
+    for i in range(len(draws)):
+        process, peer, chance = draws[i, 0], draws[i, 1], draws[i, 2]
+        sent, events[MESSAGE, i] = -1, -1
+        if chance < 3 and size[process] > 0:
+            size[process] -= 1
+            sent = waiting[process, size[process]]
+            events[KIND, i], events[MESSAGE, i] = 2, sent
+        elif chance >= 7:
+            events[KIND, i], events[MESSAGE, i] = 1, i
+            if size[peer] < waiting.shape[1]:
+                waiting[peer, size[peer]] = i
+                size[peer] += 1
+        for cause in (last[process], sent):
+            if cause >= 0:
+                events[LAMPORT, i] = max(events[LAMPORT, i], events[LAMPORT, cause])
+                for other in range(len(waiting)):
+                    vectors[i, other] = max(vectors[i, other], vectors[cause, other])
+        events[LAMPORT, i] += 1
+        vectors[i, process] += 1
+        last[process] = i
+
+
+KIND, MESSAGE, LAMPORT = range(3)
+
+
 def clocks(path: Path, n: int, processes: int) -> None:
     """Messages with Lamport and vector timestamps. Three in ten events are sends."""
-    import numba
+    from tracekit.kernels.engine import Kernels
 
-    @numba.njit
-    def run(process, kind, message, lamport, vectors, waiting):  # type: ignore[no-untyped-def]  # numba infers them
-        last, size = np.full(processes, -1), np.zeros(processes, np.int64)
-        for i in range(n):
-            a, chance = np.random.randint(processes), np.random.random()
-            process[i] = a
-            if last[a] >= 0:
-                lamport[i], vectors[i] = lamport[last[a]], vectors[last[a]]
-            if chance < 0.3 and size[a] > 0:
-                size[a] -= 1
-                sent = waiting[a, size[a]]
-                kind[i], message[i], lamport[i] = 2, sent, max(lamport[i], lamport[sent])
-                vectors[i] = np.maximum(vectors[i], vectors[sent])
-            elif chance >= 0.7:
-                b = np.random.randint(processes)
-                kind[i], message[i] = 1, i
-                if size[b] < waiting.shape[1]:
-                    waiting[b, size[b]] = i
-                    size[b] += 1
-            lamport[i] += 1
-            vectors[i, a] += 1
-            last[a] = i
-
-    process, kind, message, lamport = np.zeros(n, np.int32), np.zeros(n, np.int8), np.full(n, -1), np.zeros(n, np.int64)
-    vectors = np.zeros((n, processes), np.int64)
-    run(process, kind, message, lamport, vectors, np.zeros((processes, 64), np.int64))
+    draws = np.random.default_rng(1).integers(0, (processes, processes, 10), (n, 3), np.int32)
+    events, vectors = np.zeros((3, n), np.int64), np.zeros((n, processes), np.int64)
+    Kernels(sys.modules[__name__], n)._exchange(draws, events, vectors, np.zeros((processes, 64), np.int64))
+    process, kind, message, lamport = draws[:, 0], events[KIND].astype(np.int8), events[MESSAGE], events[LAMPORT]
     names = [f"n{i}" for i in range(processes)]
     offsets = pa.array(np.arange(n + 1, dtype=np.int32) * processes)
     columns = {

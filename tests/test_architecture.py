@@ -158,7 +158,7 @@ def loaded_by(code: str) -> set[str]:
     return set(out.stdout.split())
 
 
-HEAVY = {"pandas", "numba", "numpy", "pyarrow", "networkx", "duckdb", "jinja2"}
+HEAVY = {"pandas", "llvmlite", "numpy", "pyarrow", "networkx", "duckdb", "jinja2"}
 
 
 def test_help_imports_nothing_heavy() -> None:
@@ -177,13 +177,13 @@ def test_a_small_analysis_needs_none_of_the_heavy_packages(tmp_path: Path) -> No
     code = (
         f"import tracekit\nassert tracekit.analyze(tracekit.read_trace({str(tmp_path / 't.parquet')!r})).exit_code == 0"
     )
-    assert not loaded_by(code) & {"pandas", "numba", "duckdb", "networkx", "jinja2"}
+    assert not loaded_by(code) & {"pandas", "llvmlite", "duckdb", "networkx", "jinja2"}
 
 
 def test_the_command_line_does_without_pandas() -> None:
     sample = str(ROOT / "sample_traces/raft-figure8.parquet")
     run = "from tracekit.cli.main import main\ntry: main(['analyze', {!r}])\nexcept SystemExit: 0\nprint()"
-    assert not loaded_by(run.format(sample)) & {"pandas", "numba", "duckdb", "jinja2"}
+    assert not loaded_by(run.format(sample)) & {"pandas", "llvmlite", "duckdb", "jinja2"}
     assert "pandas" in loaded_by(f"import tracekit; tracekit.read_trace({sample!r}).to_pandas()")
 
 

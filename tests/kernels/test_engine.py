@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -12,9 +11,9 @@ import numpy as np
 import pytest
 
 from tracekit.kernels import engine
-from tracekit.kernels.compiled import compiler, loader
+from tracekit.kernels.compiled import machine_code
 
-MUCH = engine.COMPILING * engine.COMPILE_FROM
+MUCH = engine.COMPILE_FROM
 VALUES, ALL = np.array([5, -7, 2**62, 1]), np.zeros(0, np.bool_)
 
 
@@ -32,15 +31,8 @@ def runs_compiled(work: int) -> bool:
     return bool(engine._loaded)
 
 
-def test_kernels_are_compiled_once_that_would_have_paid() -> None:
-    assert not any(runs_compiled(engine.COMPILE_FROM - 1) for _ in range(2 * engine.COMPILING))
-    assert [runs_compiled(MUCH // 4) for _ in range(4)] == [False, False, False, True]
-
-
-def test_what_lies_ready_is_used_where_loading_pays(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert not engine.has_compiled() and runs_compiled(MUCH) and engine.has_compiled()
-    monkeypatch.delattr(compiler, "machine_code")
-    assert runs_compiled(engine.COMPILE_FROM) and not runs_compiled(engine.COMPILE_FROM - 1)
+def test_kernels_are_compiled_where_that_pays() -> None:
+    assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
 
 
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
@@ -59,15 +51,13 @@ import sys, numpy as np
 from tracekit.kernels.engine import kernels
 rows = np.empty(3, np.int64)
 kernels("order", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), np.zeros(3, np.int64), rows)  # it allocates
-print(*rows, "numba" in sys.modules)
+print(*rows, "tracekit.kernels.compiled.translator" in sys.modules)
 """
 
 
-def test_a_later_run_does_without_numba() -> None:
-    def run(**more: str) -> str:
-        return subprocess.check_output([sys.executable, "-c", LATER], text=True, env=os.environ | more).strip()
-
-    assert [run(), run(), run(NUMBA_DISABLE_JIT="1")] == ["1 0 2 True", "1 0 2 False", "1 0 2 True"]
+def test_a_later_run_loads_what_the_first_has_compiled() -> None:
+    runs = [subprocess.check_output([sys.executable, "-c", LATER], text=True).strip() for _ in range(2)]
+    assert runs == ["1 0 2 True", "1 0 2 False"]
 
 
 @pytest.mark.parametrize("kept", [0, 40, -1])
@@ -81,8 +71,8 @@ def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
 
 def test_code_for_another_processor_is_not_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert runs_compiled(MUCH)
-    triple = loader._processor()[0]
-    monkeypatch.setattr(loader, "_processor", lambda: (triple, "generic", ""))
+    triple = machine_code._processor()[0]
+    monkeypatch.setattr(machine_code, "_processor", lambda: (triple, "generic", ""))
     assert runs_compiled(MUCH) and len(list(tmp_path.rglob("*.kernel"))) == 2
 
 
@@ -115,17 +105,6 @@ def test_what_is_no_machine_integer_is_refused(low: Any, error: type[Exception])
 def test_a_kernel_without_memory_raises() -> None:
     with pytest.raises(MemoryError):
         engine.kernels("etcd_wal", MUCH).repeated(np.broadcast_to(0, (2**55, 4)), ALL)
-
-
-@pytest.mark.parametrize(("name", "other"), [("parameters", lambda types: []), ("resolve", lambda symbol: 0)])
-def test_a_numba_that_does_not_fit_the_loader_calls_kernels_itself(
-    monkeypatch: pytest.MonkeyPatch, name: str, other: Any
-) -> None:
-    monkeypatch.setattr(compiler, name, other)
-    again = np.zeros(2, np.bool_)
-    with pytest.warns(RuntimeWarning, match="compiled in every run"):
-        engine.kernels("etcd_wal", MUCH).repeated(np.full((2, 4), 2), again)
-    assert again.tolist() == [False, True]
 
 
 def test_a_repeated_call_sees_new_contents_and_new_arrays() -> None:

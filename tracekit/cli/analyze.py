@@ -308,10 +308,7 @@ def _validate_outputs(
 def _check_run(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, Execution]:
     from tracekit.analysis import analyze
     from tracekit.execution import Execution
-    from tracekit.kernels.engine import COMPILE_FROM, has_compiled
 
-    ready = len(trace) < COMPILE_FROM or has_compiled()
-    once = "" if ready else "   (tracekit may also compile: once, some ten seconds)"
     settings = config.settings(*paths)
     execution = Execution(trace, settings.options)
     with status(f"checking {Path(trace.path or 'the run').name}") as say:
@@ -321,7 +318,7 @@ def _check_run(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Resu
             expect=settings.expect,
             everything=settings.all,
             command=shlex.join(["tracekit", *sys.argv[1:]]),
-            progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total}){once}"),
+            progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})"),
         )
     return replace(result, rests_on=(*result.rests_on, *config.describe(*paths))), execution
 

@@ -1,7 +1,17 @@
 """The loops over events: plain functions on arrays that run interpreted on small traces and compiled on large ones.
 
 A kernel file imports numpy, array type aliases, the decorator from `tracekit.kernels.engine` and, by a relative import,
-other kernels. Kernels take few arrays, write results into arrays named ``*_out``, raise nothing and use no strings.
-They use loops instead of NumPy's whole-array functions, whose error messages take seconds to compile and need all of
-numba at run time.
+other kernels. Kernels take integers and few arrays, write results into arrays named ``*_out``, and return integers and
+truth values. They are written in this part of Python:
+
+- Values are 64-bit integers, floats, tuples, arrays (not of uint64), and the constants of the file. A variable keeps
+  the type of its first value.
+- Statements are assignments, `if`, `while`, `for` over a range, an array or a tuple, `break`, `continue` and `return`.
+- Operators work on numbers. `in` needs a tuple. Write `not` for truth values, never `~`.
+- Arrays have `shape` and `copy`, and can be indexed and sliced without a step. Indices are not checked when compiled.
+- Calls have positional arguments and are not recursive. They go to other kernels, or to what `compiled/library.py`
+  lists: `len`, `min`, `max`, `abs`, conversions, `np.zeros` and its like, and `np.searchsorted`.
+- New arrays are created outside loops, and are freed when the function returns.
+
+Anything else is refused, with its line, when the kernel is compiled.
 """

@@ -5,19 +5,18 @@ from __future__ import annotations
 import hashlib
 import importlib
 import os
+import threading
 from collections.abc import Callable
 from contextlib import suppress
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, TypeVar
 
 COMPILE_FROM = 50_000
-"""The work (events, or search steps) from which it pays to load the first compiled kernel, which takes 40 ms."""
+"""The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
 LATER_LOAD_SPEEDUP = 100
 """Each later kernel loads this many times faster."""
-COMPILING = 20
-"""Compiling takes seconds, so it waits until this many times `COMPILE_FROM` has been interpreted."""
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -25,15 +24,12 @@ _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """The compiled kernels, by plain function and argument types."""
 _cache_misses: set[FunctionType] = set()
 """Cache misses; small jobs skip the lookup."""
+_loading = threading.Lock()
 
 
 def kernel(function: F) -> F:
-    """Marks a loop over arrays. It stays a plain function unless the compiler imports its file."""
-    if not function.__module__.startswith("tracekit.kernels.compiled."):
-        return function
-    from tracekit.kernels.compiled.compiler import jit
-
-    return jit(function)  # type: ignore[no-any-return]
+    """Marks a function that is written in the language of kernels."""
+    return function
 
 
 def kernels(name: str, work: int) -> Kernels:
@@ -61,37 +57,23 @@ class Kernels:
         return partial(self._call, member) if pays else member
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
-        from tracekit.kernels.compiled.loader import MachineCode, cache_name, signature
+        from tracekit.kernels.compiled.machine_code import MachineCode, cache_name, compile_kernel, signature
 
         types = signature(arguments)
-        if (function, types) not in _loaded:
-            folder = cache_folder()
-            path = folder and folder / cache_name(function, types)
-            code = _read(path)
-            if not code:
-                if not self._worth_compiling:
+        with _loading:
+            if (function, types) not in _loaded:
+                folder = cache_folder()
+                path = folder and folder / cache_name(function, types)
+                code = _read(path)
+                if not code and self._work >= COMPILE_FROM:
+                    code = compile_kernel(function, types)
+                    _write(path, code)
+                if code:
+                    _loaded[function, types] = MachineCode(function, code)
+                    _cache_misses.discard(function)
+                else:
                     _cache_misses.add(function)
-                    return function(*arguments)
-                from tracekit.kernels.compiled.compiler import machine_code, through_numba
-
-                code = machine_code(function, types)
-                _write(path, code)
-                _cache_misses.discard(function)
-            _loaded[function, types] = MachineCode(types, code) if code else through_numba(function)
-        return _loaded[function, types](*arguments)
-
-    @cached_property
-    def _worth_compiling(self) -> bool:
-        """Whether the work so far, in this run and earlier ones, has cost as much as compiling would.
-
-        Future work is unknown, and with this rule nobody waits more than twice as long as necessary.
-        """
-        work, folder = self._work, cache_folder()
-        if work >= COMPILE_FROM and folder:
-            done = folder / f"{self._file.__name__}.work"
-            work += int(_read(done) or 0)
-            _write(done, b"%d" % work)
-        return work >= COMPILING * COMPILE_FROM
+        return _loaded.get((function, types), function)(*arguments)
 
 
 def _read(path: Path | None) -> bytes | None:
@@ -128,9 +110,3 @@ def _private_folder(base: str) -> Path | None:
         return None
     owned = not hasattr(os, "getuid") or folder.stat().st_uid == os.getuid()
     return folder if owned and os.access(folder, os.W_OK) else None
-
-
-def has_compiled() -> bool:
-    """Whether the cache has compiled kernels from an earlier run."""
-    folder = cache_folder()
-    return folder is not None and any(folder.glob("*.kernel"))

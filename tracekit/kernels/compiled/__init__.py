@@ -1,10 +1,5 @@
-"""Kernels as machine code. `compiler` builds it once with numba, and `loader` runs it without numba.
+"""Kernels as machine code (docs/decisions/0001).
 
-``tracekit.kernels.compiled.order`` is the file ``kernels/order.py`` imported under another name. The decorator `kernel`
-recognizes that name and hands the functions to numba. So in both forms, a kernel can call helpers in its own file or,
-by a relative import, in a sibling. Only the compiler imports kernels this way.
+`translator` turns a kernel's source into LLVM's language, with the help of `values`, `assembly`, `numbers` and
+`arrays`. `machine_code` has LLVM compile that, and calls the result.
 """
-
-from pathlib import Path
-
-__path__ = [str(Path(__file__).parent), str(Path(__file__).parent.parent)]

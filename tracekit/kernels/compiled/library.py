@@ -1,0 +1,94 @@
+"""The functions of Python and NumPy that kernels may call."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import numpy as np
+
+from tracekit.kernels.compiled import arrays, numbers
+from tracekit.kernels.compiled.assembly import Assembly
+from tracekit.kernels.compiled.values import FLOAT, ONE, ZERO, Scalar, Value, as_array, as_integer, as_number, integer
+
+TYPES = (np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.uint32, np.int64, np.float64)
+"""The types to which a number can be converted, and of which an array can be made."""
+
+
+def length(code: Assembly, sequence: Value) -> Scalar:
+    """Python's `len`."""
+    return integer(len(sequence)) if isinstance(sequence, tuple) else as_array(sequence).shape[0]
+
+
+def copy(code: Assembly, original: Value) -> Value:
+    """An array's method `copy`."""
+    source = as_array(original)
+    result = arrays.zeros(code, source.shape, source.dtype)
+    arrays.fill(code, result, source)
+    return result
+
+
+def _convert(dtype: np.dtype[Any], code: Assembly, number: Value) -> Value:
+    return arrays.widen(code, dtype, arrays.narrow(code, dtype, as_number(number)))
+
+
+def _extreme(beats: type[ast.cmpop], code: Assembly, first: Value, second: Value, *others: Value) -> Value:
+    return numbers.extreme(code, beats, *map(as_number, (first, second, *others)))
+
+
+def _absolute(code: Assembly, number: Value) -> Value:
+    return _extreme(ast.Gt, code, number, numbers.negate(code, as_number(number)))
+
+
+def _zeros(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
+    return arrays.zeros(code, tuple(map(as_integer, shape if isinstance(shape, tuple) else (shape,))), dtype)
+
+
+def _full(code: Assembly, shape: Value, number: Value, dtype: np.dtype[Any] | None = None) -> Value:
+    result = as_array(_zeros(code, shape, dtype or np.dtype(float if as_number(number).type == FLOAT else np.int64)))
+    arrays.fill(code, result, as_number(number))
+    return result
+
+
+def _ones(code: Assembly, shape: Value, dtype: np.dtype[Any]) -> Value:
+    return _full(code, shape, ONE, dtype)
+
+
+def _arange(code: Assembly, stop: Value) -> Value:
+    result = arrays.zeros(code, (as_integer(stop),), np.dtype(np.int64))
+    with code.count(ZERO, result.shape[0]) as position:
+        arrays.fill(code, arrays.view(code, result, [position]), position)
+    return result
+
+
+BUILT_IN: dict[object, Callable[..., Value]] = {
+    len: length,
+    min: partial(_extreme, ast.Lt),
+    max: partial(_extreme, ast.Gt),
+    abs: _absolute,
+    **{kind: partial(_convert, np.dtype(kind)) for kind in (bool, float, *TYPES)},
+    int: partial(_convert, np.dtype(np.int64)),
+    np.empty: _zeros,
+    np.zeros: _zeros,
+    np.ones: _ones,
+    np.full: _full,
+    np.arange: _arange,
+}
+"""Each takes the assembly and the arguments of the call."""
+
+
+def _searchsorted(values: Any, value: int) -> int:
+    low, high = 0, len(values)
+    while low < high:
+        middle = (low + high) >> 1
+        if values[middle] < value:
+            low = middle + 1
+        else:
+            high = middle
+    return low
+
+
+STAND_INS: dict[object, Callable[..., Any]] = {np.searchsorted: _searchsorted}
+"""Kernels that take the place of a library's function."""

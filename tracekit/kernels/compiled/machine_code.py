@@ -1,0 +1,128 @@
+"""Compiles a kernel to an object file with LLVM, and calls the code in such a file."""
+
+from __future__ import annotations
+
+import ctypes
+import hashlib
+import operator
+import weakref
+from collections.abc import Iterable
+from functools import cache
+from types import FunctionType
+from typing import Any, get_args, get_type_hints
+
+import llvmlite.binding as llvm
+import numpy as np
+
+ENTRY = "tracekit_kernel"
+BYTES = (bytes, bytearray, memoryview)
+
+Types = tuple[tuple[np.dtype[Any], int, bool] | None, ...]
+"""For each argument: None for an integer; for an array its dtype, dimensions, and whether its rows are dense."""
+
+
+def signature(arguments: Iterable[Any]) -> Types:
+    """The argument types for which a call is compiled. All integers and truth values count as one type."""
+    return tuple([
+        (value.dtype, value.ndim, value.flags.c_contiguous or value.strides[-1] == value.itemsize)
+        if isinstance(value, np.ndarray) else None
+        for value in map(_as_array, arguments)
+    ])  # fmt: skip
+
+
+def _as_array(argument: Any) -> Any:
+    """Views bytes as an array. Callers prefer bytes, which the interpreter indexes several times faster."""
+    return np.asarray(memoryview(argument)) if isinstance(argument, BYTES) else argument
+
+
+def compile_kernel(function: FunctionType, types: Types) -> bytes:
+    """An object file for this processor."""
+    from tracekit.kernels.compiled.translator import translate
+    from tracekit.kernels.compiled.values import INTEGER, POINTER, Array, Scalar
+
+    number = Scalar(INTEGER)
+    arguments = tuple(
+        Array(array[0], array[2], Scalar(POINTER), (number,) * array[1], (number,) * array[1]) if array else number
+        for array in types
+    )
+    machine = _target()
+    header = f'target triple = "{machine.triple}"\ntarget datalayout = "{machine.target_data}"\n'
+    module = llvm.parse_assembly(header + translate(function, arguments, len(_result_types(function)), ENTRY))
+    module.verify()
+    # Higher settings take twice as long to compile, and the kernels run no faster.
+    options = llvm.create_pipeline_tuning_options(speed_level=1)
+    options.inlining_threshold, options.loop_vectorization = 100, True
+    options.loop_unrolling = options.loop_interleaving = False
+    passes = llvm.create_pass_builder(machine, options)
+    passes.getModulePassManager().run(module, passes)
+    return bytes(machine.emit_object(module))
+
+
+def _result_types(function: FunctionType) -> tuple[type, ...]:
+    """`int` or `bool` for each value that the kernel returns."""
+    annotation = get_type_hints(function)["return"]
+    return () if annotation is type(None) else get_args(annotation) or (annotation,)
+
+
+class MachineCode:
+    """A compiled kernel for one signature. A call releases the GIL, and can raise MemoryError."""
+
+    def __init__(self, function: FunctionType, object_file: bytes) -> None:
+        for name in ("PyMem_RawCalloc", "PyMem_RawFree"):
+            llvm.add_symbol(name, ctypes.cast(getattr(ctypes.pythonapi, name), ctypes.c_void_p).value)
+        # The engine owns the memory of the code.
+        self._engine = llvm.create_mcjit_compiler(llvm.parse_assembly(""), _target())
+        self._engine.add_object_file(llvm.ObjectFileRef.from_data(object_file))
+        self._engine.finalize_object()
+        self._entry = ctypes.CFUNCTYPE(ctypes.c_int64)(self._engine.get_function_address(ENTRY))
+        self._result_types = _result_types(function)
+        self._last: tuple[list[weakref.ref[Any]], Any] = [], None
+
+    def __call__(self, *arguments: Any) -> Any:
+        outputs = (ctypes.c_int64 * len(self._result_types))()
+        if self._entry(self._inputs(arguments), outputs):
+            raise MemoryError
+        results = tuple(map(operator.call, self._result_types, outputs))
+        return results if len(results) > 1 else next(iter(results), None)
+
+    def _inputs(self, arguments: tuple[Any, ...]) -> Any:
+        """The arguments as words. They are cached, because a search resumes many times with the same arrays."""
+        arrays, inputs = self._last
+        if arrays and all(array() is argument for array, argument in zip(arrays, arguments, strict=True)):
+            return inputs
+        words: list[int] = []
+        for value in map(_as_array, arguments):
+            if isinstance(value, np.ndarray):  # The caller keeps the array alive.
+                words += [value.ctypes.data, *value.shape, *value.strides]
+            elif isinstance(value, np.bool_) or -(2**63) <= operator.index(value) < 2**63:
+                words.append(int(value))
+            else:
+                raise OverflowError(f"{value} does not fit into 64 bits")  # ctypes would silently truncate it.
+        inputs = (ctypes.c_int64 * len(words))(*words)
+        if all(isinstance(argument, np.ndarray) for argument in arguments):
+            self._last = list(map(weakref.ref, arguments)), inputs
+        return inputs
+
+
+def cache_name(function: FunctionType, types: Types) -> str:
+    """A file name that covers everything but the sources: the types, the processor and LLVM's version."""
+    key = hashlib.sha256(repr((function.__module__, types, _processor(), llvm.llvm_version_info)).encode())
+    return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
+
+
+def _target() -> Any:
+    """LLVM's target machine. Each engine needs its own."""
+    llvm.initialize_native_target()
+    llvm.initialize_native_asmprinter()
+    triple, cpu, features = _processor()
+    reloc = "static" if triple.startswith("x86") else "pic" if triple.startswith("powerpc") else "default"
+    return llvm.Target.from_triple(triple).create_target_machine(cpu, features, 2, reloc, "jitdefault", jit=True)
+
+
+@cache
+def _processor() -> tuple[str, str, str]:
+    try:
+        features = llvm.get_host_cpu_features().flatten()
+    except RuntimeError:  # LLVM cannot detect them on every system.
+        features = ""
+    return llvm.get_process_triple(), llvm.get_host_cpu_name(), features
