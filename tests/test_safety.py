@@ -19,7 +19,6 @@ from hypothesis import strategies as st
 
 from benchmarks import recordings
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
-from tracekit.consistency.causal.arbitration import _as_recorded
 from tracekit.consistency.causal.order import chains_of
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.registry import exports
@@ -64,8 +63,7 @@ class TestManyProcesses:
     def test_sessions_times_events_beyond_32_bits_keep_their_order(self, tmp_path: Path) -> None:
         recordings.causal(tmp_path / "run", 40_000, 30_000)
         chains = chains_of(Execution(read_trace(tmp_path / "run.parquet")))
-        order = _as_recorded(chains)
-        assert order is not None and (np.diff(chains.operation[order]) > 0).all()
+        assert (np.diff(chains.operation[chains.as_recorded]) > 0).all()
 
     @given(st.lists(st.sampled_from(["h", "g", None, 1, 5]), min_size=1, max_size=5), st.sampled_from([None, 3]))
     def test_bounds_on_skew_against_all_pairs(self, said: list[Any], common: int | None) -> None:

@@ -19,10 +19,10 @@ def test_zones(read_start: int, expected: Verdict) -> None:
 
 
 def test_causal_sweep() -> None:
+    order = causal_order_of(Execution(trace_of(program("w(x1) w(y1) | w(x2) r(y1) r(x2)"))))
+    assert order.conflicts[0].tolist() == [[0, 2, 4]] and order.converges
     trace = trace_of(program("w(x1) w(x2) | r(x2) w(y1) | r(y1) r(x1)"))
-    order = causal_order_of(Execution(trace))
-    counts = (order.clocks - order.chains.starts[:-1]).clip(min=0)
-    assert counts.tolist() == [[1, 0, 0], [2, 0, 0], [2, 2, 0], [2, 2, 2]]
+    assert causal_order_of(Execution(trace)).overwritten().tolist() == [-1, -1, -1, -1, -1, 1]
     (result,) = tracekit.analyze(trace, checks="consistency.causal").checks
     assert [violation.anomaly for violation in result.violations] == ["WriteCORead"]
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Statement
+from tracekit.consistency.digraph import adjacency, narrow, topological_order
 from tracekit.execution import STEPS_PER_SECOND, Budget
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
@@ -39,10 +41,12 @@ class Nodes:
 
     def commit(self, txn: Int64) -> Int64:
         """The node at which each transaction writes. It reads at the node with its own number."""
-        return txn + (txn < self.txns) * (self.txns + self.time_nodes) if self.split else txn.astype(np.int64)
+        return np.where(txn < self.txns, txn + (self.txns + self.time_nodes), txn) if self.split else txn
 
     def ends(self, dependencies: Edges) -> tuple[Int64, Int64]:
         """The nodes that edges leave and enter."""
+        if not self.split:
+            return dependencies.tail, dependencies.head
         anti = dependencies.kind == Kind.RW
         return np.where(anti, dependencies.tail, self.commit(dependencies.tail)), np.where(
             anti, self.commit(dependencies.head), dependencies.head
@@ -61,33 +65,25 @@ class Graph:
         self.nodes, self.edges, self.budget = nodes, dependencies, budget
         self.tail, self.head = nodes.ends(dependencies)
         if nodes.split:
-            inner = np.arange(nodes.txns)
+            inner: Any = np.arange(nodes.txns, dtype=np.int32)
             self.tail, self.head = np.append(self.tail, inner), np.append(self.head, nodes.commit(inner))
         budget.take(SETUP_STEPS + (len(nodes) + len(self.tail)) // 2)
-        self._run = kernels("graphs", work=4 * len(self.tail) + budget.steps // 4)
-
-    def _adjacency(self, tail: Int64, head: Int64) -> tuple[Int64, Int64, Int64]:
-        """The arrays `first` and `head` for the kernels, and the original number of each edge in them."""
-        first = np.append(0, np.cumsum(np.bincount(tail, minlength=len(self.nodes))))
-        number = np.empty(len(tail), np.int64)
-        self._run.by_tail(tail, first, number)
-        return first, head[number], number
+        self._work = 4 * len(self.tail) + budget.steps // 4
+        self._run = kernels("graphs", work=self._work)
 
     @cached_property
-    def forward(self) -> tuple[Int64, Int64]:
+    def forward(self) -> tuple[Int32, Int32]:
         """The adjacency arrays for the kernels."""
-        return self._adjacency(self.tail, self.head)[:2]
+        return adjacency(len(self.nodes), self.tail, self.head, self._work)
 
     def sorted(self, hint: Int64) -> Int64 | None:
         """A topological order that follows the hint, moving nodes earlier where edges require it; None on a cycle."""
-        first, head, _ = self._adjacency(self.head, self.tail)
-        order = np.empty(len(hint), np.int64)
-        placed = self._run.topological_order(first, head, hint[::-1].copy(), order)
-        return order[::-1].copy() if placed == len(order) else None
+        return topological_order(self.tail, self.head, hint, self._work)
 
     def contradicts(self, others: Edges, order: Int64) -> Bool:
         """Which of some other edges would close a cycle, as far as the budget lasts. order: a result of `sorted`."""
-        target, source = (inverse_permutation(order)[end] for end in self.nodes.ends(others))
+        place = inverse_permutation(order)
+        target, source = (place[end] for end in self.nodes.ends(others))
         asked = np.flatnonzero(source < target)
         asked = asked[order_by(source[asked])]
         closes_cycle, reached = np.zeros(len(others), np.bool_), np.zeros(len(asked), np.bool_)
@@ -116,13 +112,14 @@ class Graph:
     def paths(self, pairs: Int64, counts: Bool, effort: int, among: Int64 | None = None) -> list[Int64]:
         """The shortest path between each pair of nodes, as edge numbers; empty if there is none. See `cycles`."""
         among = np.arange(len(self.tail)) if among is None else among
-        first, head, number = self._adjacency(self.tail[among], self.head[among])
-        number, counts = among[number], np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
+        first, number = adjacency(len(self.nodes), self.tail[among], among, self._work)
+        head, counts = narrow(self.head[number]), np.append(counts, np.zeros(len(self.tail) - len(counts), np.bool_))
+        pairs = pairs.astype(np.int64)
         buffer, ends = np.empty(len(self.nodes) + 64 * len(pairs), np.int64), np.empty(len(pairs), np.int64)
         run = kernels("graphs", work=min(effort, len(pairs) * len(among)) + self.budget.steps // 4)
         done, steps = run.shortest_paths(first, head, counts[number], pairs, effort, buffer, ends)
         self.budget.take(int(steps) // EDGES_PER_STEP + 100 * done)
-        paths = [number[path[::-1]] for path in np.split(buffer, ends[:done])[:done]]
+        paths = [number[path[::-1]].astype(np.int64) for path in np.split(buffer, ends[:done])[:done]]
         return [path[path < len(self.edges)] for path in paths]
 
 

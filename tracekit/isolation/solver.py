@@ -46,7 +46,7 @@ class Solver:
         self._encode(choices)
 
     def _encode(self, choices: Choices) -> None:
-        tail, head = self.nodes.ends(choices.edges)
+        tail, head = (end.astype(np.int64) for end in self.nodes.ends(choices.edges))
         pairs, known = np.minimum(tail, head) * len(self.nodes) + np.maximum(tail, head), self._variables.top
         of_edge = np.array([self._variables.id(pair) for pair in pairs.tolist()], np.int64) * np.sign(head - tail)
         of_option = np.zeros(len(choices.choice), np.int64)

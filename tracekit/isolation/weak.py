@@ -8,32 +8,22 @@ All three share one rule: if a transaction has seen one write of a key and reads
     c:  T4 r(y, 1) r(x, 1)
 
 Under read atomic, T4 has seen only T3 and T1, from which it read, so the history passes. Under causal, it has also seen
-T2, through T3. The causal sweep takes one session at a time and carries its latest position along all edges. For
-session a, it tells T4 that it has seen everything up to T2. T4 reads x from T1, so T2 must commit before T1. Session
-order says the opposite, which closes a cycle.
+T2, through T3. T4 reads x from T1, so T2 must commit before T1. Session order says the opposite, which closes a cycle.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
+from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
+from tracekit.consistency.causal.past import CausalPast
 from tracekit.execution import Budget
-from tracekit.isolation.graph import (
-    EDGES_PER_STEP,
-    SETUP_STEPS,
-    Decision,
-    Graph,
-    Nodes,
-    likely_order,
-    reads_from,
-    sessions,
-)
+from tracekit.isolation.graph import SETUP_STEPS, Decision, Graph, Nodes, likely_order, reads_from, sessions
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
@@ -84,22 +74,20 @@ def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Dec
     order = causes.sorted(hint)
     if order is None:
         return Decision(causes, len(causes.edges), by_visibility=True)
-    sweep = _Sweep(versions, reads)
+    sweep, reason = _Sweep(versions, reads), None
     if level == "causal":
-        pairs = list(sweep.causal(causes, order))
+        in_past, reason = sweep.causal(causes, order)
+        pairs = [in_past]
     elif level == "read-atomic":
         pairs = [sweep.direct(seen, atomic=True), *([sweep.own_session()] if in_sessions else [])]
     else:  # Elle's read committed is Adya's PL-2, which lets a transaction read an older version after a newer one.
         pairs = [] if versions.levels.startswith("elle") else [sweep.direct(seen, atomic=False)]
-    spent = level == "causal" and budget.left <= 0
     write, read = (np.concatenate([np.empty(0, np.int64), *(pair[side] for pair in pairs)]) for side in (0, 1))
     later = edges(Kind.WW, writes.txn[write], reads.writer[read], writes.at[write], reads.source[read], reads.at[read])
     known = causes.edges + versions.order + edges(Kind.WW, txns.initial, later.tail[later.head == txns.initial])
     graph = Graph(nodes, known + later, budget)
     order = graph.sorted(hint)
-    return Decision(
-        graph, len(known), order, reason=budget.spent if spent and order is not None else None, by_visibility=True
-    )
+    return Decision(graph, len(known), order, reason=None if order is None else reason, by_visibility=True)
 
 
 class _Sweep:
@@ -144,20 +132,13 @@ class _Sweep:
         same &= writes.txn[write] != reads.writer[read]
         return write[same], read[same]
 
-    def causal(self, causes: Graph, order: Int64) -> Iterator[Pairs]:
-        """A transaction has seen its whole causal past. Sweeping one session at a time avoids vector clocks."""
-        writes, session = self.writes, self.session[self.writes.txn]
-        by_session = order_by(session, writes.key, self.turn[writes.txn])
-        by_session = by_session[isin(writes.txn[by_session], causes.edges.tail)]
-        session, once = session[by_session], len(causes.edges) + len(self.reads) + len(self.txns.keys)
-        run, clock = kernels("visibility", work=once * len(unique(session))), np.empty(len(order), np.int64)
-        for mine in np.split(by_session, np.flatnonzero(np.diff(session)) + 1):
-            if causes.budget.left <= 0:
-                return
-            causes.budget.take(SETUP_STEPS + once // EDGES_PER_STEP)
-            turn, positions = np.zeros(len(order), np.int64), self.turn[writes.txn[mine]]
-            turn[writes.txn[mine]] = positions
-            run.session_clock(*causes.forward, order, turn, clock)
-            first = np.append(0, np.cumsum(np.bincount(writes.key[mine], minlength=len(self.txns.keys))))
-            write, read = self._pairs(run.seen_in_session, self.table, self.first, clock, turn, positions, first)
-            yield mine[write], read
+    def causal(self, causes: Graph, order: Int64) -> tuple[Pairs, Statement | None]:
+        """A transaction has seen its whole causal past. Also returns why there may be more pairs, if that is so."""
+        txns, writes, reads = self.txns, self.writes, self.reads
+        source = np.where(reads.writer == txns.initial, NONE, reads.writer)
+        past = CausalPast(order, (causes.tail, causes.head), np.append(self.session, 0), (reads.txn, reads.key, source))
+        followed = np.flatnonzero(isin(writes.txn, causes.tail))
+        conflicts = past.conflicts(writes.txn[followed], writes.key[followed], len(txns.keys), causes.budget)
+        write = followed[conflicts.write]
+        by_session = order_by(self.session[writes.txn[write]], conflicts.read)
+        return (write[by_session], conflicts.read[by_session].astype(np.int64)), conflicts.reason

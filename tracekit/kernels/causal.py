@@ -21,6 +21,8 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
+from .causal_past import last_below
+
 Array = NDArray[np.int32]
 
 ALL = -1
@@ -49,11 +51,12 @@ def clocks(
 
     starts, ends: shape (k,): each chain's first node and the one after its last. These ranges are closed under the
         past.
+    clocks_out: shape (slots, k), or (slots, 0) to look only for a cycle.
     cursor_out: where each chain stopped. waits_out: the node that it waits for there, or -1.
     Returns the number of nodes ordered, which is less than all if there is a cycle.
     """
-    k = len(starts)
-    now = np.zeros((k, k), np.int32)
+    k, width = len(starts), clocks_out.shape[1]
+    now = np.zeros((k, width), np.int32)
     first_waiter = np.full(k, -1, np.int64)
     next_waiter = np.full(k, -1, np.int64)
     runnable = np.empty(k, np.int64)
@@ -85,16 +88,17 @@ def clocks(
                 first_waiter[other] = c
                 break
             if joins:
-                for i in range(k):
+                for i in range(width):
                     now[c, i] = max(now[c, i], clocks_out[nodes[source, 3], i])
             e = heads[u]
             while e >= 0:
-                for i in range(k):
+                for i in range(width):
                     now[c, i] = max(now[c, i], clocks_out[nodes[edges[e, 0], 3], i])
                 e = edges[e, 1]
-            now[c, c] = u + 1
+            if width > 0:
+                now[c, c] = u + 1
             if nodes[u, 3] >= 0:
-                for i in range(k):
+                for i in range(width):
                     clocks_out[nodes[u, 3], i] = now[c, i]
             cursor_out[c] = u + 1
             ordered += 1
@@ -134,151 +138,6 @@ def advance(now: Array, u: int, nodes: Array, heads: Array, edges: Array, clocks
 
 
 @kernel
-def last_below(members: Array, low: int, high: int, bound: int) -> int:
-    """The index of the last of ``members[low:high]`` below the bound; low - 1 if there is none."""
-    while low < high:
-        middle = (low + high) // 2
-        if members[middle] < bound:
-            low = middle + 1
-        else:
-            high = middle
-    return low - 1
-
-
-@kernel
-def merge_clock(now: Array, kept: Array, slot_of: Array, until: Array, u: int, i: int) -> int:
-    """Merges a node's clock into a running one. Returns its slot if this was its last use, else -1."""
-    slot = slot_of[u]
-    for c in range(len(now)):
-        now[c] = max(now[c], kept[slot, c])
-    if until[slot] != i:
-        return -1
-    until[slot] = -1
-    return int(slot)
-
-
-@kernel
-def explains(
-    visits: Array,
-    place: Array,
-    nodes: Array,
-    heads: Array,
-    edges: Array,
-    groups: Array,
-    members: Array,
-    keys: int,
-    k: int,
-    room: int,
-) -> bool:
-    """Whether, in a given topological order, each read returns the last write of its key in its past. O(n k).
-
-    Only writes after the one that was read can contradict it, so each key's groups are kept most recent first.
-
-    visits: the nodes in order, each with the position until which its clock is needed and its group of writes, or -1.
-    place: the position of each node. room: the most clocks that are needed at once.
-    """
-    now, kept = np.zeros((k, k), np.int32), np.empty((room, k), np.int32)
-    slot_of, until, free = np.full(len(nodes), -1, np.int32), np.full(room, -1, np.int32), np.arange(room)
-    front, last = np.full(keys, -1, np.int64), np.full(len(groups), -1, np.int64)
-    older, newer = np.full(len(groups), -1, np.int64), np.full(len(groups), -1, np.int64)
-    vacant = room
-    for i in range(len(visits)):
-        u, g = visits[i, 0], visits[i, 2]
-        c, key, source = nodes[u, 0], nodes[u, 1], nodes[u, 2]
-        if source >= 0 and nodes[source, 0] != c:
-            slot = merge_clock(now[c], kept, slot_of, until, source, i)
-            if slot >= 0:
-                free[vacant] = slot
-                vacant += 1
-        e = heads[u]
-        while e >= 0:
-            slot = merge_clock(now[c], kept, slot_of, until, edges[e, 0], i)
-            if slot >= 0:
-                free[vacant] = slot
-                vacant += 1
-            e = edges[e, 1]
-        if source >= -1:
-            returned = place[source] if source >= 0 else -1
-            other = front[key]
-            while other >= 0 and place[last[other]] > returned:
-                seen = now[c, groups[other, 0]]
-                at = last_below(members, groups[other, 1], groups[other + 1, 1], seen)
-                if at >= groups[other, 1] and place[members[at]] > returned:
-                    return False
-                other = older[other]
-        now[c, c] = u + 1
-        if g >= 0:
-            last[g] = u
-            if front[key] != g:
-                if newer[g] >= 0:
-                    older[newer[g]] = older[g]
-                if older[g] >= 0:
-                    newer[older[g]] = newer[g]
-                older[g], newer[g] = front[key], -1
-                if front[key] >= 0:
-                    newer[front[key]] = g
-                front[key] = g
-        if visits[i, 1] >= 0:
-            vacant -= 1
-            slot_of[u] = free[vacant]
-            until[free[vacant]] = visits[i, 1]
-            for other in range(k):
-                kept[free[vacant], other] = now[c, other]
-    return True
-
-
-@kernel
-def overwritten(
-    nodes: Array,
-    heads: Array,
-    edges: Array,
-    clocks: Array,
-    key_groups: Array,
-    groups: Array,
-    members: Array,
-    culprit_out: Array,
-    first: int,
-    last: int,
-    reader: int,
-) -> int:
-    """Finds the overwritten reads among the nodes first..last-1 of one chain: WriteCORead and WriteCOInitRead.
-
-    A read of w is wrong if its past has another write of the key that has w in its own past. Only each chain's last
-    write of the key in the read's past matters, because if an earlier one knows w, so does the last. A read of the
-    initial value is wrong if its past has any write of the key.
-
-    culprit_out: shape (n,): the overwriting write, or -1.
-    Returns the number of wrong reads. Each read takes O(log n) per chain that writes its key.
-    """
-    now = np.zeros(clocks.shape[1], np.int32)
-    wrong_reads = 0
-    for u in range(first, last):
-        chain = nodes[u, 0]
-        advance(now, u, nodes, heads, edges, clocks, counts(reader, chain))
-        culprit_out[u] = -1
-        source = nodes[u, 2]
-        if source < -1:
-            continue
-        key = nodes[u, 1]
-        for g in range(key_groups[key], key_groups[key + 1]):
-            low, other = groups[g, 1], groups[g, 0]
-            at = last_below(members, low, groups[g + 1, 1], now[other])
-            if at < low:
-                continue
-            w = members[at]
-            if source == -1:
-                # The chain's first write shows most clearly what was missed.
-                culprit_out[u] = members[low]
-                wrong_reads += 1
-                break
-            if w != source and source < clocks[nodes[w, 3], nodes[source, 0]]:
-                culprit_out[u] = w
-                wrong_reads += 1
-                break
-    return wrong_reads
-
-
-@kernel
 def conflicts(
     nodes: Array,
     heads: Array,
@@ -313,6 +172,8 @@ def conflicts(
         key = nodes[u, 1]
         for g in range(key_groups[key], key_groups[key + 1]):
             low, other = groups[g, 1], groups[g, 0]
+            if source >= 0 and now[other] <= clocks[nodes[source, 3], other]:
+                continue
             at = last_below(members, low, groups[g + 1, 1], now[other])
             if at < low:
                 continue

@@ -12,47 +12,52 @@ from numpy.typing import NDArray
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
+Narrow = NDArray[np.int32]
 
 BITS = 62
 """The number of sources that one sweep follows at once."""
 
 
 @kernel
-def by_tail(tail: Array, first: Array, edges_out: Array) -> None:
-    """Sorts edge numbers by the node that they leave. O(n + e)."""
-    free = first.copy()
-    for edge in range(len(tail)):
-        edges_out[free[tail[edge]]] = edge
-        free[tail[edge]] += 1
+def by_tail(tail: Narrow, label: Narrow, first_out: Narrow, labels_out: Narrow) -> None:
+    """Sorts the labels of edges by the node that they leave, keeping their order. first_out is 0 on entry. O(n + e)."""
+    for node in tail:
+        first_out[node] += 1
+    for node in range(1, len(first_out)):
+        first_out[node] += first_out[node - 1]
+    for edge in range(len(tail) - 1, -1, -1):
+        first_out[tail[edge]] -= 1
+        labels_out[first_out[tail[edge]]] = label[edge]
 
 
 @kernel
-def topological_order(first: Array, head: Array, hint: Array, order_out: Array) -> int:
-    """Lists the nodes in the order of the hint, delaying each until its predecessors are placed (Kahn 1962).
+def topological_order(first: Narrow, tail: Narrow, hint: Array, order_out: Array) -> int:
+    """Lists the nodes from the end of the hint, holding each back until its successors are placed (Kahn 1962).
 
-    Returns the number placed, which is less than all if there is a cycle. O(n + e).
+    first, tail: the reversed graph. Returns the number placed, which is less than all if there is a cycle. O(n + e).
     """
-    waits = np.ones(len(hint), np.int64)  # Each node also waits for its turn in the hint.
-    for node in head:
+    n = len(hint)
+    waits = np.ones(n, np.int32)  # Each node also waits for its turn in the hint.
+    for node in tail:
         waits[node] += 1
-    placed = done = 0
-    for node in hint:
-        waits[node] -= 1
-        if waits[node] == 0:
-            order_out[placed] = node
-            placed += 1
-        while done < placed:
+    placed = done = n
+    for turn in range(n - 1, -1, -1):
+        waits[hint[turn]] -= 1
+        if waits[hint[turn]] == 0:
+            placed -= 1
+            order_out[placed] = hint[turn]
+        while done > placed:
+            done -= 1
             for edge in range(first[order_out[done]], first[order_out[done] + 1]):
-                waits[head[edge]] -= 1
-                if waits[head[edge]] == 0:
-                    order_out[placed] = head[edge]
-                    placed += 1
-            done += 1
-    return placed
+                waits[tail[edge]] -= 1
+                if waits[tail[edge]] == 0:
+                    placed -= 1
+                    order_out[placed] = tail[edge]
+    return n - placed
 
 
 @kernel
-def components(first: Array, head: Array, component_out: Array) -> None:
+def components(first: Narrow, head: Narrow, component_out: Array) -> None:
     """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without recursion). O(n + e)."""
     n = len(component_out)
     number, low, cursor = np.full(n, -1, np.int64), np.zeros(n, np.int64), first.copy()
@@ -85,7 +90,7 @@ def components(first: Array, head: Array, component_out: Array) -> None:
 
 @kernel
 def reachability(
-    first: Array, head: Array, order: Array, source: Array, target: Array, limit: int, reached_out: NDArray[np.bool_]
+    first: Narrow, head: Narrow, order: Array, source: Array, target: Array, limit: int, reached_out: NDArray[np.bool_]
 ) -> int:
     """Whether a path leads from each source to its target. Returns the steps taken, and stops after about `limit`.
 
@@ -121,7 +126,7 @@ def reachability(
 
 @kernel
 def shortest_paths(
-    first: Array, head: Array, counts: NDArray[np.bool_], pairs: Array, limit: int, edges_out: Array, ends_out: Array
+    first: Narrow, head: Narrow, counts: NDArray[np.bool_], pairs: Array, limit: int, edges_out: Array, ends_out: Array
 ) -> tuple[int, int]:
     """For each (source, target) pair, a path with the fewest edges that count; empty if there is none.
 
@@ -130,7 +135,7 @@ def shortest_paths(
     """
     n, size = len(first) - 1, len(head) + 2
     seen, by, parent = np.full(n, -1, np.int64), np.empty(n, np.int64), np.empty(n, np.int64)
-    queue = np.empty((2 * size, 3), np.int64)  # This is a deque. Edges that do not count go to the front.
+    queue = np.empty((2 * size, 3), np.int32)  # This is a deque. Edges that do not count go to the front.
     steps = used = 0
     for pair in range(len(pairs)):
         if steps > limit or used + n > len(edges_out):

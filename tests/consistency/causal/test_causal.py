@@ -10,9 +10,8 @@ from tests.consistency.programs import program, programs, rows_of, trace_of
 from tests.oracle.causal import Op, Program, is_cc, is_ccv, is_cm
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.consistency.causal.arbitration import find_arbitration
-from tracekit.consistency.causal.order import ALL, CausalOrder, chains_of, chains_with_clocks, lists
-from tracekit.consistency.causal.saturation import saturate, with_conflicts
+from tracekit.consistency.causal.order import ALL, chains_of, chains_with_clocks, lists
+from tracekit.consistency.causal.saturation import saturate
 from tracekit.execution import Budget, Execution, Options
 from tracekit.kernels.engine import kernels
 from tracekit.results import CheckResult, Verdict
@@ -150,22 +149,8 @@ def test_the_compiled_kernels_say_the_same(sessions: list[list[Op]]) -> None:
         everything = chains_with_clocks(chains.history, np.ones(len(chains.entry), np.bool_))
         everything.__dict__["kernels"] = module
         whole = saturate(everything, everything.readers, ALL, everything.branches, Budget(60), total=True)
-        asked = Execution(execution.trace)
-        asked.derive(chains_of).__dict__["kernels"] = module
-        order = find_arbitration(asked)
-        causal = CausalOrder(chains, chains.branches, ALL, heads, linked, clocks, cursor, waits, "")
-        stale = [] if causal.cyclic else causal.overwritten().tolist()
-        conflicts = None if causal.cyclic else len(with_conflicts(causal).edges)
         found.append(
-            [
-                order if order is None else order.tolist(),
-                clocks.tolist(),
-                waits.tolist(),
-                stale,
-                conflicts,
-                whole.cyclic,
-                whole.rounds,
-            ]
+            [clocks.tolist(), waits.tolist(), whole.cyclic, whole.rounds]
             + [(v.cyclic, v.missed, v.rounds, len(v.edges)) for v in views]
         )
     assert found[0] == found[1]

@@ -6,14 +6,14 @@ It is a topological sort of the saturated order that emits each node as late as 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
-from tracekit.consistency.causal.order import ALL, Chains
+from tracekit.consistency.causal.order import ALL, NOBODY, Chains, Edges, lists
 from tracekit.consistency.findings import MAX_CERTIFIED
 
 Lists = tuple[NDArray[np.int32], NDArray[np.int32]]
@@ -52,21 +52,19 @@ def topological_sort(targets: Iterable[int], before: Callable[[int], Iterable[in
     return out
 
 
-def order_of_writes(kind: str, chains: Chains, lists: Lists, reader: int) -> dict[str, Any]:
-    """A total order of all writes that extends an acyclic order."""
-    nodes = order_by(_rows(chains))
-    short = len(nodes) <= MAX_CERTIFIED
-    return writes_in(kind, chains, topological_sort(nodes.tolist(), _before(chains, lists, reader)) if short else nodes)
+def order_of_writes(kind: str, chains: Chains, edges: Callable[[], Edges]) -> dict[str, Any]:
+    """A total order of all writes that extends the chains and some edges, which have no cycle."""
+    if left_out := omission(kind, len(chains.nodes)):
+        return left_out
+    before = _before(chains, lists(edges(), len(chains.nodes)), NOBODY)
+    write, order = (
+        chains.history.sessions.write[chains.entry],
+        topological_sort(order_by(_rows(chains)).tolist(), before),
+    )
+    return {"kind": kind, "order": _events(chains, [u for u in order if write[u]])}
 
 
-def writes_in(kind: str, chains: Chains, order: Sequence[int] | NDArray[np.int64]) -> dict[str, Any]:
-    """The certificate that lists the writes of an order of all nodes."""
-    write = chains.history.sessions.write[chains.entry]
-    left_out = omission(kind, len(order))
-    return left_out or {"kind": kind, "order": _events(chains, [int(u) for u in order if write[u]])}
-
-
-def views(kind: str, chains: Chains, lists: dict[int, Lists], reader: int | None, whole: bool) -> dict[str, Any]:
+def views(kind: str, chains: Chains, orders: dict[int, Lists], reader: int | None, whole: bool) -> dict[str, Any]:
     """For each session, an order of writes and its own reads in which each read returns the latest write.
 
     Among the predecessors of a read in the saturated order, the write that it saw is the last of its key. So it is
@@ -74,16 +72,16 @@ def views(kind: str, chains: Chains, lists: dict[int, Lists], reader: int | None
 
     Parameters
     ----------
-    lists: the edges of the saturated order of each chain that reads.
+    orders: the edges of the saturated order of each chain that reads.
     reader: whose reads-from edges count; None for those of the session itself.
     whole: whether to append the writes that do not precede the session's last operation.
     """
-    left_out = omission(kind, len(chains.nodes), len(lists))
+    left_out = omission(kind, len(chains.nodes), len(orders))
     if left_out:
         return left_out
     write, out = chains.history.sessions.write[chains.entry], {}
     rest = np.flatnonzero(write)[order_by(_rows(chains)[write])].tolist() if whole else []
-    for chain, own in lists.items():
+    for chain, own in orders.items():
         first, last = chains.span(chain)
         order = topological_sort(
             [*range(first, last), *rest], _before(chains, own, chain if reader is None else reader)
@@ -100,8 +98,8 @@ def _rows(chains: Chains) -> NDArray[np.int64]:
     return chains.history.operations.row[chains.operation]
 
 
-def _before(chains: Chains, lists: Lists, reader: int) -> Callable[[int], Iterable[int]]:
-    heads, edges = lists[0].tolist(), lists[1].tolist()
+def _before(chains: Chains, incoming: Lists, reader: int) -> Callable[[int], Iterable[int]]:
+    heads, edges = incoming[0].tolist(), incoming[1].tolist()
     chain, source = chains.nodes[:, 0].tolist(), chains.nodes[:, 2].tolist()
 
     def before(u: int) -> Iterator[int]:

@@ -9,23 +9,40 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
+from math import inf
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, order_by
+from tracekit.base.arrays import order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.consistency.causal.arbitration import find_arbitration
-from tracekit.consistency.causal.certificate import Lists, order_of_writes, views, writes_in
-from tracekit.consistency.causal.order import ALL, NOBODY, SESSIONS, CausalOrder, Chains, causal_order_of, chains_of
-from tracekit.consistency.causal.saturation import Saturated, saturate, with_conflicts
+from tracekit.base.threads import parallel_map
+from tracekit.consistency.causal.certificate import Lists, omission, order_of_writes, views
+from tracekit.consistency.causal.linearization import has_one_order
+from tracekit.consistency.causal.order import (
+    ALL,
+    NOBODY,
+    SESSIONS,
+    CausalOrder,
+    Chains,
+    Edges,
+    causal_order_of,
+    chains_of,
+)
+from tracekit.consistency.causal.saturation import SETUP_STEPS, Saturated, saturate
+from tracekit.consistency.causal.views import Views
 from tracekit.consistency.causal.witness import WitnessBuilder
 from tracekit.consistency.findings import MAX_CERTIFIED
 from tracekit.consistency.history import READS_FROM
 from tracekit.consistency.session_history import SessionFindings, SessionHistory, session_check
-from tracekit.execution import Budget, Execution, Options
+from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options
 from tracekit.results import Violation
+
+MAX_SATURATED = 2_000_000
+"""Saturation finds the shortest proofs. It describes violations up to this many operations times sessions."""
+NODES_PER_STEP = 8
+"""The operations that `Views.fits` visits in one budget step."""
 
 
 @session_check("consistency.causal", "causal order and overwritten reads (bad patterns of CC)")
@@ -34,10 +51,9 @@ def causal(history: SessionHistory, options: Options) -> SessionFindings:
 
     def nothing_more(order: CausalOrder) -> SessionFindings:
         """CC forbids nothing else: any order of writes that extends causal order explains each single read."""
-        lists = order.heads, order.linked
-        return SessionFindings(certificate=order_of_writes("causal-order", order.chains, lists, order.reader))
+        return SessionFindings(certificate=order_of_writes("causal-order", order.chains, lambda: order.edges))
 
-    return _try_recorded_order(history, "causal-order") or _check_causal_order(history, nothing_more)
+    return _try_one_order(history, "causal-order") or _check_causal_order(history, nothing_more)
 
 
 @session_check("consistency.causal-convergence", "causal order and conflicts (bad patterns of CCv)")
@@ -45,15 +61,16 @@ def convergence(history: SessionHistory, options: Options) -> SessionFindings:
     """Causal consistency, and all clients order conflicting writes alike."""
 
     def conflicts(order: CausalOrder) -> SessionFindings:
-        saturated = with_conflicts(order)
-        if saturated.cyclic:
-            why = "no single order of these writes fits that"
-            return SessionFindings((partial(_describe_cycle, order.chains, saturated, "CyclicCF", why),), 1)
-        assert saturated.lists is not None
-        certificate = order_of_writes("arbitration", order.chains, saturated.lists, NOBODY)
-        return SessionFindings(certificate=certificate)
+        def edges() -> Edges:
+            forced = order.conflicts[0]
+            return order.edges.with_conflicts(forced[order_by(forced[:, 2], forced[:, 0])])
 
-    return _try_recorded_order(history, "arbitration") or _check_causal_order(history, conflicts)
+        if order.converges:
+            return SessionFindings(certificate=order_of_writes("arbitration", order.chains, edges))
+        why = "no single order of these writes fits that"
+        return SessionFindings((partial(_describe_cycle, order.chains, edges(), "CyclicCF", why),), 1)
+
+    return _try_one_order(history, "arbitration") or _check_causal_order(history, conflicts)
 
 
 @session_check("consistency.causal-memory", "saturation at each session's last operation (bad patterns of CM)")
@@ -61,54 +78,45 @@ def memory(history: SessionHistory, options: Options) -> SessionFindings:
     """Causal consistency, and each client's reads fit together: it never has to forget what it saw."""
 
     def views_of(order: CausalOrder) -> SessionFindings:
-        def view(chain: int, budget: Budget) -> Saturated:
-            return saturate(order.chains, [chain], order.reader, order.extra, budget, _past(order, chain))
-
         def certificate(lists: dict[int, Lists]) -> dict[str, Any]:
             return views("causal-views", order.chains, lists, order.reader, whole=False)
 
         words = "{who} cannot have seen these writes in any one order", "what {who} read besides puts"
-        return _check_each_view(order.chains, options, view, certificate, ("CyclicHB", "WriteHBInitRead"), words)
+        anomalies = "CyclicHB", "WriteHBInitRead"
+        return _check_each_view(order.chains, order.extra, order.reader, options, certificate, anomalies, words)
 
-    return _check_causal_order(history, views_of)
+    return _try_one_order(history, "causal-views") or _check_causal_order(history, views_of)
 
 
 @session_check("consistency.pram", "saturation of each session's own view")
 def pram(history: SessionHistory, options: Options) -> SessionFindings:
     """Every client sees the writes of each other client in the order in which that client made them."""
+    if history.execution.derive(has_one_order):
+        return SessionFindings(certificate=omission("views", len(history.sessions)))
     chains = history.execution.derive(chains_of)
-    if large := chains.too_large():
-        return SessionFindings(reasons=(large,))
-
-    def view(chain: int, budget: Budget) -> Saturated:
-        return saturate(chains, [chain], chain, chains.branches, budget)
-
     words = (
         "{who} cannot have seen these writes in any order that keeps each client's own",
         "what {who} read besides, and the clients' own orders, put",
     )
     certificate = partial(views, "views", chains, reader=None, whole=True)
-    return _check_each_view(chains, options, view, certificate, ("CyclicPRAM", "WritePRAMInitRead"), words)
+    return _check_each_view(
+        chains, chains.branches, None, options, certificate, ("CyclicPRAM", "WritePRAMInitRead"), words
+    )
 
 
-def _try_recorded_order(history: SessionHistory, kind: str) -> SessionFindings | None:
-    """The result if the recorded order of writes explains every read, else None."""
-    order = history.execution.derive(find_arbitration)
-    if order is None:
+def _try_one_order(history: SessionHistory, kind: str) -> SessionFindings | None:
+    """The result if one order of all operations explains every read, else None. That order ignores messages."""
+    if history.execution.options.causality != "sessions" or not history.execution.derive(has_one_order):
         return None
-    chains = history.execution.derive(chains_of)
-    return SessionFindings(certificate=writes_in(kind, chains, order), rests_on=(SESSIONS,))
+    return SessionFindings(certificate=omission(kind, len(history.sessions)), rests_on=(SESSIONS,))
 
 
 def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder], SessionFindings]) -> SessionFindings:
     """Reports violations of causal order itself. If there are none, runs the part that is specific to one check."""
     order = history.execution.derive(causal_order_of)
     chains, doubts = order.chains, (order.doubt,) if order.doubt else ()
-    if large := chains.too_large():
-        return SessionFindings(reasons=(large,))
-    if order.cyclic:
-        why = "no order of causes and effects fits that"
-        cycle = partial(WitnessBuilder(chains, order.edges).cycle, "CyclicCO", why, order.cursor, order.waits)
+    if order.past is None:
+        cycle = partial(_describe_cycle, chains, order.edges, "CyclicCO", "no order of causes and effects fits that")
         return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
     wrong = history.execution.derive(overwritten_reads)
     if len(wrong):
@@ -117,6 +125,9 @@ def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder],
         ]
         return SessionFindings(stale, len(wrong), doubts, rests_on=(order.words,))
     result = beyond(order)
+    if (unfinished := order.conflicts[1]) and not result.total:
+        tried = _advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
+        return SessionFindings(reasons=(*doubts, unfinished), tried=tried, rests_on=(order.words,))
     certificate = result.certificate if order.reader == ALL else None
     return replace(result, reasons=doubts + result.reasons, rests_on=(order.words,), certificate=certificate)
 
@@ -133,7 +144,8 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
     if order.reader != ALL:
         reads = np.flatnonzero(nodes[:, 2] >= 0)
         source = nodes[reads, 2]
-        future = order.clocks[nodes[source, 3], nodes[reads, 0]] > reads
+        assert order.past is not None, "causal order has no cycle"
+        future = order.past.precedes(reads, source)
         culprit[reads[future]] = source[future]
     wrong = np.flatnonzero(culprit >= 0)
     rows = execution.operations.completion[order.chains.operation[wrong]]
@@ -156,14 +168,19 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     return builder.pair("WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)])
 
 
-def _describe_cycle(chains: Chains, saturated: Saturated, anomaly: str, why: str) -> Violation:
-    return WitnessBuilder(chains, saturated.edges).cycle(anomaly, why, saturated.cursor, saturated.waits)
+def _describe_cycle(chains: Chains, edges: Edges, anomaly: str, why: str) -> Violation:
+    return WitnessBuilder(chains, edges).cycle(anomaly, why, *chains.find_cycle(edges))
+
+
+def _advise_budget(options: Options) -> tuple[str, ...]:
+    return (f"--budget {max(10 * options.budget_s, 600):g}s",)
 
 
 def _check_each_view(
     chains: Chains,
+    extra: Edges,
+    reader: int | None,
     options: Options,
-    view: Callable[[int, Budget], Saturated],
     certificate: Callable[[dict[int, Lists]], Any],
     anomalies: tuple[str, str],
     words: tuple[str, str],
@@ -172,25 +189,47 @@ def _check_each_view(
 
     Parameters
     ----------
-    view: computes the least order that contains what one chain's reads force.
+    extra: the edges other than chain and reads-from edges.
+    reader: whose reads-from edges count; None for those of the client itself.
     certificate: builds the certificate from the acyclic views.
     anomalies, words: the name and wording for a cycle, and for a read of an initial value that follows a write.
     """
     budget, rounds, unfinished, lists = Budget(options.budget_s), 0, list[int](), dict[int, Lists]()
     broken: list[Callable[[], Violation]] = []
-    for chain in chains.readers:
-        saturated = view(chain, budget)
-        rounds = max(rounds, saturated.rounds)
-        if not saturated.finished:
-            unfinished.append(chain)
-        elif saturated.cyclic or saturated.missed:
-            broken.append(partial(_describe_view, chains, chain, saturated, anomalies, words))
-        elif saturated.lists is not None and len(chains.nodes) <= MAX_CERTIFIED:
-            lists[chain] = saturated.lists
+
+    def saturated_view(chain: int, budget: Budget) -> Saturated:
+        return saturate(chains, [chain], chain if reader is None else reader, extra, budget)
+
+    if len(chains.nodes) > MAX_CERTIFIED and reader != NOBODY:
+        each, readers = Views(chains, extra, shared=reader == ALL), chains.readers
+        steps = SETUP_STEPS + len(chains.nodes) // NODES_PER_STEP
+        affordable = int(min(budget.left * STEPS_PER_SECOND / steps, len(readers)))
+        # The first call loads the kernel, which the threads then share.
+        fits = [*map(each.fits, readers[:affordable][:1]), *parallel_map(each.fits, readers[1:affordable])]
+        unfinished = readers[affordable:]
+
+        def describe(chain: int) -> Violation:
+            short = chains.work <= MAX_SATURATED
+            proof = saturated_view(chain, Budget(inf)) if short else each.refute(chain)
+            return _describe_view(chains, chain, proof, anomalies, words)
+
+        broken += [partial(describe, chain) for chain, fit in zip(readers, fits, strict=False) if not fit]
+    elif large := chains.too_large():
+        return SessionFindings(reasons=(large,))
+    else:
+        for chain in chains.readers:
+            saturated = saturated_view(chain, budget)
+            rounds = max(rounds, saturated.rounds)
+            if not saturated.finished:
+                unfinished.append(chain)
+            elif saturated.cyclic or saturated.missed:
+                broken.append(partial(_describe_view, chains, chain, saturated, anomalies, words))
+            elif saturated.lists is not None and len(chains.nodes) <= MAX_CERTIFIED:
+                lists[chain] = saturated.lists
     names = ", ".join(chains.client(chain) for chain in unfinished[:5])
     why = f"the budget ended before the order of {len(unfinished)} sessions was complete ({names})"
     reasons = (Statement(Why.BUDGET, why),) if unfinished else ()
-    tried = (f"--budget {max(10 * options.budget_s, 600):g}s",) if unfinished else ()
+    tried = _advise_budget(options) if unfinished else ()
     shown = None if broken or unfinished else certificate(lists)
     return SessionFindings(broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown)
 
@@ -201,16 +240,8 @@ def _describe_view(
     """Explains why no sequence fits one client's reads."""
     who = chains.history.who(chains.operation[chains.starts[chain]])
     if saturated.missed is None:
-        return _describe_cycle(chains, saturated, anomalies[0], words[0].format(who=who))
+        return _describe_cycle(chains, saturated.edges, anomalies[0], words[0].format(who=who))
     read, write = (chains.operation[node] for node in saturated.missed)
     name = chains.history.name(write)
     text = f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} before that."
     return WitnessBuilder(chains, saturated.edges).pair(anomalies[1], text, [saturated.missed[::-1]])
-
-
-def _past(order: CausalOrder, chain: int) -> tuple[Int32, Int32]:
-    """The clocks of causal order, and for each chain where the past of the given chain's last operation ends."""
-    if order.reader != ALL:
-        return order.clocks, order.chains.starts[1:]
-    last = order.chains.span(chain)[1] - 1
-    return order.clocks, order.clocks[order.chains.nodes[last, 3]]

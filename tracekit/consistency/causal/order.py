@@ -1,19 +1,7 @@
-r"""Causal order as vector clocks over sessions: session order, reads-from and, on request, recorded messages.
+"""Causal order of single operations: session order, reads-from and, on request, recorded messages.
 
-One sweep in topological order gives every write a clock that counts the operations of each session in its past::
-
-    s0   w(x, 1)   w(x, 2)                      clocks [1 0 0] and [2 0 0]
-                      \
-    s1              r(x, 2)   w(y, 1)           clock [2 2 0]
-                                 \
-    s2                         r(y, 1)   r(x, 1)
-
-The last read has the past [2 2 2]. To check it, look only at each session's last write of x in that past. For s0 this
-is w(x, 2), whose clock covers w(x, 1). So the read returned a value that it knew to be overwritten.
-
-The operations are numbered chain by chain, and the stored clocks hold these numbers instead of counts. A write that
-never completed forms a chain of its own: session order leads into it but not out of it (see
-`tracekit.history.sessions`).
+The operations are numbered chain by chain. A write that never completed forms a chain of its own: session order leads
+into it but not out of it (see `tracekit.history.sessions`).
 """
 
 from __future__ import annotations
@@ -25,11 +13,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int32, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int32, Int64, combine_codes, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.consistency.causal.past import CausalPast, index_writes
+from tracekit.consistency.digraph import narrow, topological_order
 from tracekit.consistency.session_history import SessionHistory, session_history
-from tracekit.execution import Execution
+from tracekit.execution import Budget, Execution
 from tracekit.history.sessions import INITIAL
 from tracekit.kernels import causal
 from tracekit.kernels.engine import kernels
@@ -102,14 +92,14 @@ class Edges:
 
 @immutable
 class Chains:
-    """The operations as graph nodes, numbered chain by chain, with an index of the chains that write each key.
+    """The operations as graph nodes, numbered chain by chain.
 
     Attributes
     ----------
     entry: int32, shape (n,): each node's entry in the `Sessions`.
     node: the inverse of `entry`.
     starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes follow the sessions.
-    nodes, key_groups, groups, members: see `tracekit.kernels.causal`.
+    nodes: see `tracekit.kernels.causal`.
     branches: an edge to each open write from the operation before it.
     """
 
@@ -118,9 +108,6 @@ class Chains:
     node: Int32
     starts: Int32
     nodes: Int32
-    key_groups: Int32
-    groups: Int32
-    members: Int32
     branches: Edges
 
     @property
@@ -152,11 +139,47 @@ class Chains:
         """The number of nodes that store a clock."""
         return int(self.nodes[:, 3].max(initial=-1)) + 1
 
+    @cached_property
+    def reads(self) -> Int32:
+        """The reads whose source is known."""
+        return narrow(np.flatnonzero(self.nodes[:, 2] >= INITIAL))
+
+    @cached_property
+    def writes(self) -> Int32:
+        """The nodes that write."""
+        return narrow(np.flatnonzero(self.history.sessions.write[self.entry]))
+
+    @cached_property
+    def writes_by_key(self) -> tuple[Int32, Int32, Int32]:
+        """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.causal`."""
+        keys = len(self.history.sessions.names)
+        order, key_groups, groups = index_writes(self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys)
+        return key_groups, groups, self.writes[order]
+
     @property
     def readers(self) -> list[int]:
         """Chains that have reads."""
-        reads = np.flatnonzero(self.nodes[:, 2] >= INITIAL)
-        return [int(chain) for chain in unique(self.nodes[reads, 0])]
+        return [int(chain) for chain in unique(self.nodes[self.reads, 0])]
+
+    @cached_property
+    def as_recorded(self) -> Int64:
+        """The nodes in the order of their first events. Without times, the chains are interleaved evenly."""
+        if self.history.operations.real_time.column is not None:
+            return order_by(self.operation)
+        chain = self.nodes[:, 0]
+        return order_by(((np.arange(len(chain)) - self.starts[chain]) << 31) // np.diff(self.starts)[chain])
+
+    def with_chain_edges(self, start: Int32, end: Int32) -> tuple[Int32, Int32]:
+        """Adds an edge from each node to the next one of its chain."""
+        inner = narrow(np.flatnonzero(self.nodes[1:, 0] == self.nodes[:-1, 0]))
+        return np.append(inner, start), np.append(inner + 1, end)
+
+    def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
+        """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it reaches its end."""
+        cursor, waits = np.empty((2, self.count), np.int32)
+        no_clocks, incoming = np.empty((self.slots, 0), np.int32), lists(edges, len(self.nodes))
+        self.kernels.clocks(self.starts[:-1], self.starts[1:], self.nodes, *incoming, no_clocks, cursor, waits, NOBODY)
+        return cursor, waits
 
     def span(self, chain: int) -> tuple[int, int]:
         """The first node of a chain, and the one after its last."""
@@ -213,38 +236,17 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
     branches = Edges.of(node[before[inside]], node[branch[inside]], EdgeKind.SESSION)
     has_clock[branches.start] = True
     nodes[:, 3] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
-    key_groups, groups, members = _writers(nodes, sessions.write[entry], len(sessions.names))
-    return Chains(history, entry, node, starts, nodes, key_groups, groups, members, branches)
-
-
-def _writers(nodes: Int32, write: NDArray[np.bool_], keys: int) -> tuple[Int32, Int32, Int32]:
-    """Sorts the writes by key and node, and finds where each chain's writes of a key begin."""
-    writes = np.flatnonzero(write)
-    key = nodes[writes, 1]
-    narrow = key.astype(np.uint16) if keys < 2**16 else key
-    members = writes[np.argsort(narrow, kind="stable")].astype(np.int32)
-    key, chain = nodes[members, 1], nodes[members, 0]
-    first = np.ones(len(members), np.bool_)
-    first[1:] = (key[1:] != key[:-1]) | (chain[1:] != chain[:-1])
-    at = np.flatnonzero(first)
-    groups = np.empty((len(at) + 1, 2), np.int32)
-    groups[:-1, 0], groups[:-1, 1] = chain[at], at
-    groups[-1] = -1, len(members)
-    key_groups = np.searchsorted(key[at], np.arange(keys + 1)).astype(np.int32)
-    return key_groups, groups, members
+    return Chains(history, entry, node, starts, nodes, branches)
 
 
 @immutable
 class CausalOrder:
-    """Causal order, computed as far as cycles allow.
+    """Causal order, and the order of writes that the reads add to it.
 
     Attributes
     ----------
     extra: the edges other than chain and reads-from edges.
     reader: ALL if reads-from edges count, else NOBODY.
-    heads, linked: the extra edges as linked lists, for the kernels.
-    clocks: int32, shape (slots, k).
-    cursor, waits: where each chain stopped, and the node that it waits for; -1 if it reached its end.
     words: the assumption that says where the order comes from.
     doubt: set if recorded messages may order more than is known.
     """
@@ -252,38 +254,71 @@ class CausalOrder:
     chains: Chains
     extra: Edges
     reader: int
-    heads: Int32
-    linked: Int32
-    clocks: Int32
-    cursor: Int32
-    waits: Int32
     words: Statement
     doubt: Statement | None = None
-
-    @property
-    def cyclic(self) -> bool:
-        """Whether some operations precede themselves."""
-        return bool((self.waits >= 0).any())
 
     @cached_property
     def edges(self) -> Edges:
         """All edges between chains."""
         return self.extra + self.chains.read_from if self.reader == ALL else self.extra
 
+    @cached_property
+    def past(self) -> CausalPast | None:
+        """The past of every node; None if some operations precede themselves."""
+        nodes, edges = self.chains.nodes, self.chains.with_chain_edges(self.edges.start, self.edges.end)
+        order = topological_order(*edges, self.chains.as_recorded)
+        reads = self.chains.reads
+        if order is None:
+            return None
+        return CausalPast(order, edges, nodes[:, 0], (reads, nodes[reads, 1], nodes[reads, 2]))
+
+    @cached_property
+    def conflicts(self) -> tuple[Int32, Statement | None]:
+        """The relation CF of Bouajjani et al. (POPL 2017), and why it may be incomplete. O(n k).
+
+        Each row is a write, the write that a read returned although it knew the first, or -1, and that read.
+        """
+        chains, budget = self.chains, Budget(self.chains.history.execution.options.budget_s)
+        assert self.past is not None, "causal order has no cycle"
+        keys = len(chains.history.sessions.names)
+        conflicts = self.past.conflicts(chains.writes, chains.nodes[chains.writes, 1], keys, budget)
+        write, read = chains.writes[conflicts.write], chains.reads[conflicts.read]
+        return np.stack([write, chains.nodes[read, 2], read], axis=1), conflicts.reason
+
+    @cached_property
+    def converges(self) -> bool:
+        """Whether one order of all writes extends causal order and the conflicts."""
+        write, source, _ = self.conflicts[0].T
+        if (source < 0).any():
+            return False
+        start, end = np.append(self.edges.start, write), np.append(self.edges.end, source)
+        return topological_order(*self.chains.with_chain_edges(start, end), self.chains.as_recorded) is not None
+
     def overwritten(self) -> Int32:
-        """int32, shape (n,): for each read, a write in its past that overwrote the value it returned, or -1."""
-        culprit = np.full(len(self.chains.nodes), -1, np.int32)
-        c = self.chains
-        for chain in c.readers:
-            c.kernels.overwritten(
-                c.nodes, self.heads, self.linked, self.clocks, c.key_groups, c.groups, c.members, culprit,
-                *c.span(chain), self.reader,
-            )  # fmt: skip
+        """int32, shape (n,): for each read, a write in its past that overwrote the value it returned, or -1.
+
+        Such a write conflicts with the one that was read, and follows it. Of several, this is that of the first chain.
+        """
+        nodes = self.chains.nodes
+        culprit = np.full(len(nodes), -1, np.int32)
+        if self.converges:
+            return culprit
+        assert self.past is not None, "causal order has no cycle"
+        conflicts = self.conflicts[0]
+        wrong = conflicts[(conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])]
+        wrong = wrong[order_by(-wrong[:, 0])]
+        # For the initial value, the chain's first write shows most clearly what was missed.
+        missed, writes = wrong[:, 1] < 0, self.chains.writes
+        if missed.any():
+            code = combine_codes(nodes[:, 0], nodes[:, 1])
+            codes, first = np.unique(code[writes], return_index=True)
+            wrong[missed, 0] = writes[first[np.searchsorted(codes, code[wrong[missed, 0]])]]
+        culprit[wrong[:, 2]] = wrong[:, 0]
         return culprit
 
 
 def causal_order_of(execution: Execution) -> CausalOrder:
-    """Computes causal order as ``options.causality`` defines it. Use it through `execution.derive`. O(n k).
+    """Computes causal order as ``options.causality`` defines it. Use it through `execution.derive`.
 
     sessions: session order and reads-from.
     both: also recorded happens-before, from one operation's completion to another's invocation.
@@ -302,12 +337,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
         what = "sessions, reads and recorded messages" if causality == "both" else "recorded messages alone"
         words = Statement(Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)")
     reader = NOBODY if causality == "messages" else ALL
-    heads, linked = lists(extra, len(chains.nodes))
-    clocks = np.empty((chains.slots, chains.count), np.int32)
-    cursor, waits = np.empty(chains.count, np.int32), np.empty(chains.count, np.int32)
-    starts, ends = chains.starts[:-1], chains.starts[1:]
-    chains.kernels.clocks(starts, ends, chains.nodes, heads, linked, clocks, cursor, waits, reader)
-    return CausalOrder(chains, extra, reader, heads, linked, clocks, cursor, waits, words, doubt)
+    return CausalOrder(chains, extra, reader, words, doubt)
 
 
 def lists(edges: Edges, n: int) -> tuple[Int32, Int32]:

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32
 from tracekit.base.immutable import immutable
-from tracekit.consistency.causal.order import ALL, NOBODY, CausalOrder, Chains, EdgeKind, Edges, lists
+from tracekit.consistency.causal.order import ALL, Chains, EdgeKind, Edges, lists
 from tracekit.execution import Budget
 
 SETUP_STEPS = 1000
@@ -46,30 +46,12 @@ class Saturated:
         return bool((self.waits >= 0).any())
 
 
-def with_conflicts(order: CausalOrder) -> Saturated:
-    """Adds one round of conflict edges to causal order (the relation CF of Bouajjani et al.). O(n k log n).
-
-    If a read of w has another write of the same key in its past, that write precedes w.
-    """
-    chains = order.chains
-    known = (order.heads, order.linked, order.clocks)
-    conflicts = _find_forced_edges(chains, chains.kernels.conflicts, known, chains.readers, None, order.reader)
-    edges = order.edges.with_conflicts(conflicts[conflicts[:, 1] >= 0])
-    heads, linked = lists(edges, len(chains.nodes))
-    clocks, cursor, waits = np.empty_like(order.clocks), np.empty_like(order.cursor), np.empty_like(order.waits)
-    starts, ends = chains.starts[:-1], chains.starts[1:]
-    # The edges already include reads-from if it counts.
-    chains.kernels.clocks(starts, ends, chains.nodes, heads, linked, clocks, cursor, waits, NOBODY)
-    return Saturated(edges, cursor, waits, lists=(heads, linked))
-
-
 def saturate(
     chains: Chains,
     of_chains: list[int],
     reader: int,
     extra: Edges,
     budget: Budget,
-    begun: tuple[Int32, Int32] | None = None,
     total: bool = False,
 ) -> Saturated:
     """The least order that contains the given edges and all conflicts that some chains' reads force. O(n k) a round.
@@ -80,32 +62,23 @@ def saturate(
     ----------
     reader: whose reads-from edges count (see `tracekit.kernels.causal`).
     extra: the edges other than chain and reads-from edges.
-    begun: if known, the clocks of the order without conflicts, and for each chain where the relevant past ends. Without
-        it, all nodes are visited.
     total: whether all clients must share one order. Then a read also precedes the writes that follow the one it saw.
     """
     n, k = len(chains.nodes), chains.count
     heads, linked = lists(extra, n)
     used, parts = len(extra), list[Int32]()
-    starts = chains.starts[:-1]
-    ends = chains.starts[1:].copy()
+    starts, ends = chains.starts[:-1], chains.starts[1:]
     cursor, waits = np.empty(k, np.int32), np.full(k, -1, np.int32)
     own = np.empty((chains.slots, k), np.int32)
-    clocks = None
-    if begun is not None:
-        clocks, ends = begun[0], np.maximum(begun[1], starts)
-    nodes_within = int((ends.astype(np.int64) - starts).sum())
     rounds = 0
     while True:
-        if clocks is None:
-            budget.take(SETUP_STEPS + chains.work)
-            ordered = chains.kernels.clocks(starts, ends, chains.nodes, heads, linked, own, cursor, waits, reader)
-            if ordered < nodes_within:
-                return Saturated(_all_edges(chains, reader, extra, parts), cursor, waits, rounds=rounds)
+        budget.take(SETUP_STEPS + chains.work)
+        ordered = chains.kernels.clocks(starts, ends, chains.nodes, heads, linked, own, cursor, waits, reader)
+        if ordered < n:
+            return Saturated(all_edges(chains, reader, extra, parts), cursor, waits, rounds=rounds)
         rounds += 1
-        known = (heads, linked, own if clocks is None else clocks)
+        known = (heads, linked, own)
         forced = _find_forced_edges(chains, chains.kernels.conflicts, known, of_chains, budget, reader)
-        clocks = None
         waits[:] = -1
         if total:
             followers = _find_forced_edges(chains, chains.kernels.followers, (own,), of_chains, budget)
@@ -114,7 +87,7 @@ def saturate(
         if len(initial):
             first = forced[initial[0]]
             missed = (int(first[2]), int(first[0]))
-            return Saturated(_all_edges(chains, reader, extra, parts), cursor, waits, missed, rounds)
+            return Saturated(all_edges(chains, reader, extra, parts), cursor, waits, missed, rounds)
         if not len(forced) or budget.left < 0:
             done = not len(forced) and budget.left >= 0
             past = _past(own, starts) if total else None
@@ -135,7 +108,7 @@ def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
     return out
 
 
-def _all_edges(chains: Chains, reader: int, extra: Edges, rounds: list[Int32]) -> Edges:
+def all_edges(chains: Chains, reader: int, extra: Edges, rounds: list[Int32]) -> Edges:
     """All edges that a saturation used, with the conflicts in the order of their rounds."""
     read_from = chains.read_from
     own = np.flatnonzero((reader == ALL) | (chains.nodes[read_from.end, 0] == reader))
@@ -150,7 +123,7 @@ def _find_forced_edges(
     kernel: Callable[..., int],
     order: tuple[Int32, ...],
     of_chains: list[int],
-    budget: Budget | None,
+    budget: Budget,
     *reader: int,
 ) -> Int32:
     """int32, shape (e, 3): the edges (from, to, read) that a kernel finds for the reads of some chains.
@@ -159,16 +132,12 @@ def _find_forced_edges(
     """
     edges, count = np.empty((1024, 3), np.int32), 0
     for chain in of_chains:
-        if budget is not None:
-            first, last = chains.span(chain)
-            budget.take(SETUP_STEPS + (last - first) * chains.count)
-            if budget.left < 0:
-                break
+        first, last = chains.span(chain)
+        budget.take(SETUP_STEPS + (last - first) * chains.count)
+        if budget.left < 0:
+            break
         while True:
-            after = kernel(
-                chains.nodes, *order, chains.key_groups, chains.groups, chains.members, edges, *chains.span(chain),
-                *reader, count,
-            )  # fmt: skip
+            after = kernel(chains.nodes, *order, *chains.writes_by_key, edges, first, last, *reader, count)
             if after <= len(edges):
                 break
             edges = np.concatenate([edges[:count], np.empty((2 * after - count, 3), np.int32)])

@@ -14,11 +14,12 @@ four operations and leaves out w(z, 1).
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int32, order_by
+from tracekit.base.arrays import Int32, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import listed
@@ -54,13 +55,18 @@ class Paths:
     edges: Edges
     known: int
 
+    @cached_property
+    def _by_start(self) -> tuple[Int64, Int32, Int32]:
+        """The edges sorted by their start, and their starts and ends in that order."""
+        order = order_by(self.edges.start[: self.known])
+        return order, self.edges.start[order], self.edges.end[order]
+
     def shortest(self, start: int, target: int) -> list[int] | None:
         """The edges of a path with at least one edge from one node to another; None if there is none.
 
         The search is breadth first, and continues only from the earliest node reached in each chain. O(edges).
         """
-        order = order_by(self.edges.start[: self.known])
-        source, end = self.edges.start[order], self.edges.end[order]
+        order, source, end = self._by_start
         chain = self.chains.nodes[:, 0]
         top = self.chains.starts[1:].copy()  # The nodes from here on have been explored.
         # Each step is (node, the edge that led to it, the previous step).
@@ -68,24 +74,23 @@ class Paths:
         level = [0]
         while level:
             following: dict[int, tuple[int, int, int]] = {}
+            nearest = self.chains.starts[1:].copy()  # The earliest node of each chain in `following`.
             for at in level:
                 node = steps[at][0]
                 c = int(chain[node])
                 if node >= top[c]:
                     continue
-                low, high = np.searchsorted(source, [node, top[c]])
+                low, high = np.searchsorted(source, np.array([node, top[c]], np.int32))
                 top[c] = node
                 reached = end[low:high]
                 home = np.flatnonzero((chain[reached] == chain[target]) & (reached <= target))
                 if len(home):
                     return self._trace_back(steps, at, int(order[low + home[0]]))
-                first = order_by(chain[reached], reached)
-                grouped = chain[reached[first]]
-                for i in first[np.flatnonzero(np.diff(grouped, prepend=-1))].tolist():
+                new = np.flatnonzero(reached < np.minimum(top[chain[reached]], nearest[chain[reached]]))
+                new = new[order_by(reached[new])]
+                for i in new[np.flatnonzero(np.diff(chain[reached[new]], prepend=-1))].tolist():
                     to = int(reached[i])
-                    other = int(chain[to])
-                    if to < top[other] and (other not in following or to < following[other][0]):
-                        following[other] = (to, int(order[low + i]), at)
+                    following[int(chain[to])], nearest[chain[to]] = (to, int(order[low + i]), at), to
             level = []
             for step in following.values():
                 level.append(len(steps))

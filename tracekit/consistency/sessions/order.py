@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int32, Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
+from tracekit.consistency.digraph import adjacency
 from tracekit.history.sessions import INITIAL, Sessions
 from tracekit.kernels.engine import kernels
 
@@ -295,7 +296,7 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     by_tail = order_by(tail)
     chosen, tail, head = chosen[by_tail], tail[by_tail], head[by_tail]
     component = np.empty(nodes, np.int64)
-    kernels("graphs", work=nodes + len(tail)).components(_first_edges(tail, nodes), head, component)
+    kernels("graphs", work=nodes + len(tail)).components(*adjacency(nodes, tail, head), component)
     cyclic = np.flatnonzero(np.bincount(component) > 1)
     inner = np.flatnonzero(component[tail] == component[head])
     inner = inner[order_by(component[tail[inner]])]
@@ -313,22 +314,17 @@ def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int
     return number[start], number[end], int(number[-1]) + 1
 
 
-def _first_edges(tail: Int64, nodes: int) -> Int64:
-    """Shape (nodes + 1,): where the edges of each node begin, among edges that are sorted by their tail."""
-    return np.append(0, np.cumsum(np.bincount(tail, minlength=nodes)))
-
-
 def _short_cycle(tail: Int64, head: Int64) -> Int64:
     """The edges of a short cycle in one strongly connected component, whose edges are sorted by their tail."""
     members, tail = factorize(tail)
     head, size = np.searchsorted(members, head), len(members)
     seeds = range(0, size, max(1, size // (SEEDS if size <= SMALL else 3)))
-    first, counts = _first_edges(tail, size + 1), np.ones(len(head), np.bool_)
+    (first, heads), counts = adjacency(size + 1, tail, head), np.ones(len(head), np.bool_)
     run = kernels("graphs", work=len(seeds) * len(head))
     path, length, candidates = np.empty(size + 1, np.int64), np.empty(1, np.int64), []
     for seed in seeds:
         # Edges into the seed go to an extra node instead, which turns a cycle through the seed into a path.
-        redirected = np.where(head == seed, size, head)
+        redirected = np.where(heads == seed, np.int32(size), heads)
         run.shortest_paths(first, redirected, counts, np.array([[seed, size]]), 0, path, length)
         candidates.append(path[: length[0]][::-1].copy())
     return min(candidates, key=len)
