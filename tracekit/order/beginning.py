@@ -2,23 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
+from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, Rows
+from tracekit.base.threads import parallel_map
 from tracekit.order.cuts import Cut
 from tracekit.order.happens_before import HappensBefore
-from tracekit.trace.parquet import to_table
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, numbers_of
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.trace import Trace
 
 INCIDENTAL = frozenset({
     "seq", "index", "time_ns", "true_time_ns", "lamport", "vclock", "message", "op", "source", "line",
 })  # fmt: skip
 """Columns that only number or timestamp events, and do not say what happened."""
+
+BATCH, BATCHES_AT_ONCE = 1 << 16, 8
+"""Events are compared this many at a time, to save memory. Those after a difference that is known are skipped."""
+
+Differs = Callable[[Rows, Rows], Bool]
+"""Given rows of one run and as many of the other, returns which pairs differ in some column."""
 
 
 def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, int]:
@@ -26,9 +34,9 @@ def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, i
 
     Events are equal if their contents are, regardless of when they happened.
     """
-    codes = _codes(one.trace, other.trace)
-    names = [name for name in one.trace.processes if name in set(other.trace.processes) - {NEMESIS}]
-    counts = {name: _alike(one, other, codes, name) for name in names}
+    shared = set(other.trace.processes) - {NEMESIS}
+    names = [name for name in one.trace.processes if name in shared]
+    counts = _equal_prefixes(one, other, names)
     while True:  # An event whose cause is not shared is not shared either.
         before = counts
         for order in (one, other):
@@ -39,32 +47,96 @@ def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, i
             return counts
 
 
-def _alike(one: HappensBefore, other: HappensBefore, codes: tuple[Int64, Int64], name: str) -> int:
-    rows = [order.program.of_process(order.trace.process_code(name)) for order in (one, other)]
-    length = min(map(len, rows))
-    differ = (codes[0][rows[0][:length]] != codes[1][rows[1][:length]]).any(axis=1)
-    return int(np.argmax(differ)) if differ.any() else length
-
-
-def _codes(one: Trace, other: Trace) -> tuple[Int64, Int64]:
-    """Shape (rows, columns): the contents of each event, encoded so that equal values match across both traces."""
-    tables = [to_table(trace) for trace in (one, other)]
-    names = sorted({name for table in tables for name in table.column_names} - INCIDENTAL)
-    columns = []
+def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) -> dict[str, int]:
+    """For each of the processes, the number of its events before the first one that differs between the runs."""
+    ours, theirs = one.trace, other.trace
+    codes = [{name: code for code, name in enumerate(trace.processes)} for trace in (ours, theirs)]
+    counts, partner = np.zeros(len(ours.processes), np.int64), np.full(len(ours), -1)
     for name in names:
-        texts = pa.concat_arrays([_texts(table, name) for table in tables])
-        columns.append(pc.fill_null(texts.dictionary_encode().indices, -1).to_numpy(zero_copy_only=False))
-    codes = np.stack(columns, axis=1).astype(np.int64)
-    return codes[: len(one)], codes[len(one) :]
+        here, there = one.program.of_process(codes[0][name]), other.program.of_process(codes[1][name])
+        length = counts[codes[0][name]] = min(len(here), len(there))
+        partner[here[:length]] = there[:length]
+    fields = sorted((ours.columns.keys() | theirs.columns.keys()) - INCIDENTAL)
+    comparisons = [_comparison(ours.columns.get(name), theirs.columns.get(name)) for name in fields]
+    index = one.program.index
+
+    def first_differences(start: int) -> Int64:
+        batch = slice(start, start + BATCH)
+        here = start + np.flatnonzero(index[batch] < counts[ours.process[batch]])
+        there = partner[here]
+        differ = ours.kind[here] != theirs.kind[there]
+        for differs in comparisons:
+            differ |= differs(here, there)
+        rows: Int64 = here[differ]
+        return rows
+
+    starts = range(0, len(ours), BATCH)
+    for first in range(0, len(starts), BATCHES_AT_ONCE):
+        for rows in parallel_map(first_differences, starts[first : first + BATCHES_AT_ONCE]):
+            np.minimum.at(counts, ours.process[rows], index[rows])
+    return {name: int(counts[codes[0][name]]) for name in names}
 
 
-def _texts(table: pa.Table, name: str) -> pa.Array:
-    """A column as strings. The members of a list are joined."""
-    if name not in table.column_names:
-        return pa.nulls(len(table), pa.string())
-    column = table[name].combine_chunks()
-    if pa.types.is_dictionary(column.type):
-        column = column.dictionary_decode()
-    if pa.types.is_list(column.type) or pa.types.is_large_list(column.type):
-        column = pc.binary_join(column.cast(pa.list_(pa.string())), "\0")
-    return column.cast(pa.string())
+def _comparison(one: AnyColumn | None, other: AnyColumn | None) -> Differs:
+    """Compares a column of one run with that of the other. A missing column is like one without values."""
+    if isinstance(one, Column) and isinstance(other, Column):
+        values_differ = _value_comparison(one, other)
+    elif isinstance(one, ListColumn) and isinstance(other, ListColumn):
+        values_differ = _list_comparison(one, other)
+    else:
+        return lambda here, there: _has(one, here) | _has(other, there)
+
+    def differs(here: Rows, there: Rows) -> Bool:
+        present = _has(one, here)
+        differ: Bool = present != _has(other, there)
+        both = np.flatnonzero(present & ~differ)
+        differ[both] = values_differ(here[both], there[both])
+        return differ
+
+    return differs
+
+
+def _has(column: AnyColumn | None, rows: Rows) -> Bool:
+    if column is None or column.valid is None:
+        return np.full(len(rows), column is not None)
+    return column.valid[rows]
+
+
+def _value_comparison(one: Column, other: Column) -> Differs:
+    """Compares rows that have values. Values of different types are compared as strings, so 1 equals "1"."""
+    if one.texts is not None and other.texts is not None:
+        our_code = numbers_of(pc.index_in(other.texts, one.texts).fill_null(-1))
+        return lambda here, there: one.values[here] != our_code[other.values[there]]
+    if one.texts is None and other.texts is None and one.values.dtype.kind == other.values.dtype.kind:
+        return lambda here, there: _numbers_differ(one.values[here], other.values[there])
+    return lambda here, there: numbers_of(pc.not_equal(_strings(one, here), _strings(other, there)))
+
+
+def _numbers_differ(one: NDArray[Any], other: NDArray[Any]) -> Bool:
+    """Which numbers differ. NaN equals itself."""
+    differ: Bool = one != other
+    return differ & ~(np.isnan(one) & np.isnan(other)) if one.dtype.kind == "f" else differ
+
+
+def _strings(column: Column, rows: Rows) -> pa.Array:
+    values = pa.array(column.values[rows])
+    return values.cast(pa.string()) if column.texts is None else column.texts.take(values)
+
+
+def _list_comparison(one: ListColumn, other: ListColumn) -> Differs:
+    """Compares rows that have lists, member by member."""
+    ours, theirs = ({"": c.items} if isinstance(c.items, Column) else c.items for c in (one, other))
+    comparisons = [_comparison(ours.get(name), theirs.get(name)) for name in ours.keys() | theirs.keys()]
+
+    def differs(here: Rows, there: Rows) -> Bool:
+        sizes = one.offsets[here + 1] - one.offsets[here]
+        differ: Bool = sizes != other.offsets[there + 1] - other.offsets[there]
+        sizes[differ] = 0
+        owner = np.repeat(np.arange(len(here)), sizes)
+        position = np.arange(len(owner)) - (np.cumsum(sizes) - sizes)[owner]
+        members = one.offsets[here][owner] + position, other.offsets[there][owner] + position
+        for members_differ in comparisons:
+            differ[owner[members_differ(*members)]] = True
+        return differ
+
+    return differs
