@@ -7,14 +7,16 @@ drained.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cached_property
+from itertools import filterfalse
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, union, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.consistency.client_check import client_check
@@ -22,9 +24,8 @@ from tracekit.consistency.examined import why_no_real_time, why_no_response
 from tracekit.consistency.findings import Broken, broken_by
 from tracekit.consistency.history import GIVE_SKEW, either, history_of
 from tracekit.consistency.initial import assumed_empty
-from tracekit.consistency.subhistories import Subhistories, single_key, split_by_key
+from tracekit.consistency.subhistories import Subhistories, each_key, split_by_key
 from tracekit.execution import Budget, Execution, Options
-from tracekit.history.canonical import json_text
 from tracekit.history.models import ABSENT, UNANSWERED, why_none
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.results import CheckResult
@@ -35,6 +36,9 @@ FINAL = "final?"
 
 MAX_SUMS = 100_000
 """If a counter has more possible sums than this, any number between the smallest and the largest is accepted."""
+
+STEPS_PER_READ, STEPS_PER_ELEMENT = 2000, 10
+"""The budget steps charged for each final read, and for each element that is handled in Python."""
 
 MAX_LISTED = 20
 """How many reasons are listed."""
@@ -68,9 +72,10 @@ def durability(execution: Execution, options: Options) -> CheckResult:
         some, first = count(len(unclear), "operation"), history.event(unclear.min())
         why = f"{some} that the model {history.model.name} cannot read (first: {first})"
         return CheckResult(reasons=(Statement(Why.UNSUPPORTED, why),))
-    broken, result = (
-        _drains(subhistories) if history.model.name == "bag" else _final_reads(subhistories, execution.trace.get(FINAL))
-    )
+    if history.model.name == "bag":
+        broken, result = _drains(subhistories)
+    else:
+        broken, result = _final_reads(subhistories, execution.trace.get(FINAL), Budget(options.budget_s))
     if not broken and not result.reasons and (why_vacuous := _why_vacuous(subhistories)):
         result = replace(result, reasons=(why_vacuous,))
     budget = Budget(options.budget_s)
@@ -93,38 +98,52 @@ def _why_vacuous(subhistories: Subhistories) -> Statement | None:
     return why_no_response(history.operations, "no update was acknowledged, so none could have been lost")
 
 
-def _final_reads(subhistories: Subhistories, final: Column | None) -> tuple[list[Broken], CheckResult]:
+def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budget) -> tuple[list[Broken], CheckResult]:
     history = subhistories.history
-    a, calls, broken, compared = subhistories.actions, subhistories.calls, list[Broken](), 0
-    reads = isin(calls.function, [n for n, f in enumerate(calls.functions) if f == "read"])
-    reads &= calls.answered != UNANSWERED
-    last = reads if final is None else reads & final.present[history.operations.completion[a.operation]]
-    wrong, unproven = _sum if history.model.name == "counter" else _elements, False
-    for key in unique(subhistories.key[last]).tolist():
-        part = single_key(subhistories, key)
-        chosen = np.flatnonzero(last[subhistories.key == key])
+    broken, compared, left, unproven = list[Broken](), 0, 0, False
+    for _, part in each_key(subhistories):
+        reads = np.flatnonzero(_are(part, "read") & (part.calls.answered != UNANSWERED))
         if final is None:
-            chosen = chosen[order_by(part.actions.start[chosen])][-1:]
-        compared += len(chosen)
-        for read in chosen.tolist():
-            if (violation := wrong(_allow_for_skew(part, read), read)) is not None:
+            reads = reads[order_by(part.actions.start[reads])][-1:]
+        else:
+            reads = reads[final.present[history.operations.completion[part.actions.operation[reads]]]]
+        if not len(reads):
+            continue
+        judge = _Counter(part, budget) if history.model.name == "counter" else _Set(part, reads, budget)
+        for read in reads.tolist():
+            if budget.left < 0:
+                left += 1
+                continue
+            budget.take(STEPS_PER_READ + len(part.key))
+            compared += 1
+            if (violation := judge.violation(_allow_for_skew(part, read), read)) is not None:
                 broken.append(violation)
             elif history.skew is None:
-                unproven = unproven or wrong(part, read) is not None
+                unproven = unproven or judge.violation(part, read) is not None
     which = "the one that began last" if final is None else "those that the recording calls final"
-    reasons = []
-    if not compared:
+    reasons, tried = [], []
+    if left:
+        reasons.append(budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}"))
+        tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
+    elif not compared:
         why = "no read was answered in the end: read once more when everything has arrived"
         reasons.append(Statement(Why.NOT_SETTLED, why))
     if unproven:
         why = f"{history.operations.real_time.text}: a final read may have begun before the update that it misses"
         reasons.append(Statement(Why.CLOCKS_DIFFER, why))
+        tried.append(GIVE_SKEW)
     return broken, CheckResult(
         examined={"final reads": compared} if compared else {},
         reasons=tuple(reasons),
-        tried=(GIVE_SKEW,) if unproven else (),
+        tried=tuple(tried),
         rests_on=(Statement(Assumed.CONVENTION, f"final reads: {which}"),),
     )
+
+
+def _are(subhistories: Subhistories, name: str) -> Bool:
+    """Which operations call a function."""
+    calls = subhistories.calls
+    return isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
 
 
 def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
@@ -139,7 +158,7 @@ def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
 
 
 def _drains(subhistories: Subhistories) -> tuple[list[Broken], CheckResult]:
-    outcomes = [one for key in unique(subhistories.key).tolist() for one in _queue(single_key(subhistories, key))]
+    outcomes = [one for _, part in each_key(subhistories) for one in _queue(part)]
     reasons = tuple(one for one in outcomes if isinstance(one, Statement))[:MAX_LISTED]
     examined = {"operations": len(unique(subhistories.actions.operation))}
     return [one for one in outcomes if isinstance(one, Broken)], CheckResult(examined=examined, reasons=reasons)
@@ -187,54 +206,124 @@ def _some(texts: list[str]) -> str:
     return listed(texts if len(texts) < 5 else [*texts[:4], f"{len(texts) - 4} more"])
 
 
-def _members(subhistories: Subhistories, read: int) -> set[str]:
-    answer: Any = subhistories.calls.values.value(int(subhistories.calls.answered[read]))
-    return {json_text(member) for member in answer or ()}
+class _Set:
+    """Judges the final reads of one set.
+
+    Attributes
+    ----------
+    reads: the final reads.
+    added: the first operation that added each element, unless some operation removes it.
+    """
+
+    def __init__(self, subhistories: Subhistories, reads: Int64, budget: Budget) -> None:
+        self.subhistories, self.reads, self.budget, calls = subhistories, reads, budget, subhistories.calls
+        removed = set(calls.given[_are(subhistories, "remove")].tolist())
+        adds = np.flatnonzero(_are(subhistories, "add"))[::-1]
+        pairs = zip(calls.given[adds].tolist(), adds.tolist(), strict=True)
+        self.added = {calls.values.text(code): entry for code, entry in pairs if code not in removed}
+        self._absent: dict[int, list[str]] = {}
+
+    def absent_from(self, read: int) -> list[str]:
+        """The added elements that a read lacks. Reads with the same result share the work."""
+        calls = self.subhistories.calls
+        code = int(calls.answered[read])
+        if code not in self._absent:
+            self.budget.take(STEPS_PER_ELEMENT * len(self.added))
+            self._absent[code] = list(filterfalse(set(calls.values.members(code)).__contains__, self.added))
+        return self._absent[code]
+
+    @cached_property
+    def readers(self) -> dict[str, Int64]:
+        """For each element that some final read lacks, the reads that returned it. Each read is parsed once."""
+        calls, readers = self.subhistories.calls, defaultdict[str, list[int]](list)
+        absent = set[str]().union(*map(self.absent_from, self.reads.tolist()))
+        for read in np.flatnonzero(_are(self.subhistories, "read") & (calls.answered != UNANSWERED)).tolist():
+            for element in absent.intersection(calls.values.members(int(calls.answered[read]))):
+                readers[element].append(read)
+        return {element: np.array(reads) for element, reads in readers.items()}
+
+    def last_seen(self, element: str, chosen: Bool) -> list[int]:
+        """The last of the chosen operations that is a read of an absent element, if there is one."""
+        if element not in self.readers:
+            return []
+        reads = self.readers[element]
+        self.budget.take(10 * STEPS_PER_ELEMENT + len(reads) // 10)
+        last: list[int] = reads[chosen[reads]][-1:].tolist()
+        return last
+
+    def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
+        """The violation if a read lacks an element that was acknowledged or read before it began.
+
+        subhistories: the set's operations, with the times to go by.
+        """
+        a, history, absent = subhistories.actions, subhistories.history, self.absent_from(read)
+        if not absent:
+            return None
+        before = a.end < a.start[read]
+        self.budget.take(STEPS_PER_ELEMENT * len(absent))
+        lost = [text for text in absent if before[self.added[text]] or self.last_seen(text, before)]
+        if not lost:
+            return None
+        who, where = history.who(a.operation[read]), subhistories.name(0)
+        how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read before'}"
+        which = _some(lost)
+        clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
+        text = f"{who} read {where} without {clause}."
+        core = {entry for text in lost[:4] for entry in (self.added[text], *self.last_seen(text, before))}
+        facts = {"elements": lost[:100]}
+        return broken_by(subhistories, "lost-elements", text, {*core, read}, breaks=read, facts=facts)
 
 
-def _elements(subhistories: Subhistories, read: int) -> Broken | None:
-    """The violation if a read lacks an element that was acknowledged or read before it began."""
-    a, calls, history = subhistories.actions, subhistories.calls, subhistories.history
-    names, there = np.array(calls.functions)[calls.function], _members(subhistories, read)
-    before = a.end < a.start[read]
-    removed = {calls.values.text(code) for code in calls.given[names == "remove"].tolist()}
-    added = {calls.values.text(int(calls.given[e])): e for e in np.flatnonzero(names == "add").tolist()[::-1]}
-    missing = {text: e for text, e in added.items() if text not in there and text not in removed}
-    seen = {
-        text: e
-        for e in np.flatnonzero((names == "read") & before).tolist()
-        for text in _members(subhistories, e) & missing.keys()
-    }
-    lost = [text for text, e in missing.items() if before[e] or text in seen]
-    if not lost:
-        return None
-    who, where = history.who(a.operation[read]), subhistories.name(0)
-    how = f"had been {'acknowledged' if before[missing[lost[0]]] else 'read before'}"
-    which = _some(lost)
-    clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
-    text = f"{who} read {where} without {clause}."
-    core = {entry for text in lost[:4] for entry in (missing[text], seen.get(text, read))}
-    return broken_by(subhistories, "lost-elements", text, {*core, read}, breaks=read, facts={"elements": lost[:100]})
+class _Counter:
+    """Judges the final reads of one counter.
 
+    Attributes
+    ----------
+    by: what each operation adds.
+    """
 
-def _sum(subhistories: Subhistories, read: int) -> Broken | None:
-    """The violation if no subset of the pending updates explains the number that a read returned."""
-    a, calls, values = subhistories.actions, subhistories.calls, subhistories.calls.values
-    names, answer = np.array(calls.functions)[calls.function], values.value(int(calls.answered[read]))
-    sign = np.where(names == "read", 0, np.where(names == "decrement", -1, 1))
-    by = sign * np.array([1 if code == ABSENT else values.value(code) for code in calls.given.tolist()], np.int64)
-    done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
-    declared = subhistories.history.choice_or_default.initial
-    total = int(by[done].sum()) + (0 if declared in (None, "any") else int(str(declared)))
-    sums = {total}
-    for number in by[open_].tolist():  # Each pending update may or may not count.
-        sums |= {one + number for one in sums} if len(sums) < MAX_SUMS else set()
-    low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))
-    exact = len(sums) < MAX_SUMS
-    if answer in sums or (not exact and isinstance(answer, int) and low <= answer <= high):
-        return None
-    may = either([str(one) for one in sorted(sums)]) if exact else f"{low} to {high}"
-    text = f"{subhistories.history.did(a.operation[read])}, but what was acknowledged adds up to {may}."
-    return broken_by(
-        subhistories, "lost-updates", text, [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read], breaks=read
-    )
+    def __init__(self, subhistories: Subhistories, budget: Budget) -> None:
+        calls, declared = subhistories.calls, subhistories.history.choice_or_default.initial
+        codes, of = factorize(calls.given)
+        amounts = np.array([1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64)
+        self.by = amounts[of] * np.where(_are(subhistories, "decrement"), -1, ~_are(subhistories, "read"))
+        self.initial, self.budget = 0 if declared in (None, "any") else int(str(declared)), budget
+
+    def subset_sums(self, amounts: Int64) -> Int64 | None:
+        """The sums of all subsets, ascending; None if there are `MAX_SUMS` or more."""
+        sums = np.zeros(1, np.int64)
+        for amount, copies in Counter(amounts[amounts != 0].tolist()).items():
+            # Some of the bundles of 1, 2, 4, ... copies and the remainder make up any number of copies.
+            bundle = 1
+            while copies:
+                bundle = min(bundle, copies)
+                self.budget.take(STEPS_PER_READ // 10 + len(sums))
+                sums = union(sums, sums + bundle * amount)
+                if len(sums) >= MAX_SUMS:
+                    return None
+                copies, bundle = copies - bundle, 2 * bundle
+        return sums
+
+    def violation(self, subhistories: Subhistories, read: int) -> Broken | None:
+        """The violation if no subset of the pending updates explains the number that a read returned.
+
+        subhistories: the counter's operations, with the times to go by.
+        """
+        a, calls, by = subhistories.actions, subhistories.calls, self.by
+        answer: Any = calls.values.value(int(calls.answered[read]))
+        done, open_ = a.end < a.start[read], (a.end >= a.start[read]) & (a.start <= a.end[read])
+        total = int(by[done].sum()) + self.initial
+        sums = self.subset_sums(by[open_])
+        if sums is None:
+            low, high = (total + int(side(by[open_], 0).sum()) for side in (np.minimum, np.maximum))
+            if low <= answer <= high:
+                return None
+            may = f"{low} to {high}"
+        elif answer - total in sums:
+            return None
+        else:
+            may = either([str(total + one) for one in sums.tolist()])
+        text = f"{subhistories.history.did(a.operation[read])}, but what was acknowledged adds up to {may}."
+        return broken_by(
+            subhistories, "lost-updates", text, [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read], breaks=read
+        )

@@ -142,9 +142,11 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     of_sets = np.flatnonzero(isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0))
     out, same = value.copy(), dict[str, int]()
     _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
-    for number, at in enumerate(of_sets[first].tolist()):
-        text = str(answers.at(int(sessions.operation[reads[at]])))
-        out[of_sets[back == number]] = same.setdefault(_sorted_members(text), int(value[at]))
+    codes = [
+        same.setdefault(_sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at]))
+        for at in of_sets[first].tolist()
+    ]
+    out[of_sets] = np.array(codes, np.int64)[back]
     return out
 
 

@@ -15,6 +15,7 @@ import orjson
 
 from tracekit.base.arrays import Bool, Bytes, Int64, factorize, unique
 from tracekit.base.immutable import immutable
+from tracekit.history.canonical import json_text
 from tracekit.history.operations import Operations
 from tracekit.trace.columns import Column
 
@@ -37,7 +38,9 @@ class Record(dict[str, Any]):
 def decoded(text: str) -> Hashable:
     """Parses JSON into a hashable value (see `frozen`). A string that is not JSON is returned as it is."""
     try:
-        return frozen(json.loads(text))
+        value = json.loads(text)
+        is_flat = type(value) is list and "{" not in text and text.count("[") == 1
+        return tuple(value) if is_flat else frozen(value)
     except (ValueError, RecursionError):
         return text
 
@@ -124,6 +127,17 @@ class Values:
         if code == ABSENT:
             return None
         return decoded(self.texts[code]) if self.numbers is None else int(self.numbers[code - 1])
+
+    def members(self, code: int) -> list[str]:
+        """The canonical JSON of each member of a list, which must be valid JSON or `ABSENT`."""
+        if code == ABSENT:
+            return []
+        text = self.texts[code]
+        # The list is canonical, so its members are too. Commas separate them, unless a member can contain one.
+        if _is_list_of_words(text):
+            return text[1:-1].split(",") if len(text) > 2 else []
+        members: Any = self.value(code)
+        return [json_text(member) for member in members]
 
     def code(self, text: str) -> int:
         """The code of a canonical JSON string, which is added if it is new."""
@@ -217,6 +231,16 @@ class Values:
         for code in np.flatnonzero(quoted & (np.diff(np.searchsorted(special, offsets)) != 2)).tolist():
             quoted[code] = self.is_text(code)
         return quoted
+
+
+def _is_list_of_words(text: str) -> bool:
+    """Whether a JSON list has only integers, or only strings without commas or escapes."""
+    inner = text[1:-1].encode(errors="surrogatepass")
+    if not inner.translate(None, b"0123456789,-"):
+        return True
+    commas = inner.count(b",")
+    parted = inner[:1] == inner[-1:] == b'"' and inner[1:-1].count(b'","') == commas
+    return parted and inner.count(b'"') == 2 * (commas + 1) and b"\\" not in inner
 
 
 def coded(operations: Operations) -> tuple[Int64, Int64, Values]:

@@ -7,18 +7,18 @@ with it. No other order is possible, so the set is linearizable exactly if this 
 from __future__ import annotations
 
 import json
+import sys
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from functools import partial
-from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import listed
 from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings
 from tracekit.consistency.history import BEFORE, Tie
-from tracekit.consistency.subhistories import Subhistories, single_key
+from tracekit.consistency.subhistories import Subhistories, each_key
 from tracekit.execution import Budget
 from tracekit.history.canonical import json_text
 from tracekit.history.models import UNANSWERED
@@ -48,8 +48,8 @@ def decidable(subhistories: Subhistories) -> Bool:
 def decide(subhistories: Subhistories) -> Findings:
     """Judges every key. O(n log n), plus the total length of the lists that were read."""
     broken, orders, declined = dict[int, Broken](), dict[int, Int64](), set[int]()
-    for key in unique(subhistories.key).tolist():
-        one = _Growing(single_key(subhistories, key))
+    for key, part in each_key(subhistories):
+        one = _Growing(part)
         if one.repeated:
             declined.add(key)
             continue
@@ -80,15 +80,17 @@ class _Growing:
         calls, a, choice = subhistories.calls, subhistories.actions, subhistories.history.choice
         self.subhistories, self.start, self.end = subhistories, a.start.tolist(), a.end.tolist()
         names, text = [calls.functions[f] for f in calls.function.tolist()], calls.values.text
-        self.add = {text(calls.given[e]): e for e, name in enumerate(names) if name == "add"}
+        self.add = {sys.intern(text(calls.given[e])): e for e, name in enumerate(names) if name == "add"}
         known: dict[int, frozenset[str]] = {}
         self.repeated = False
         self.members: dict[int, frozenset[str]] = {}
         for e, (name, code) in enumerate(zip(names, calls.answered.tolist(), strict=True)):
             if name == "read" and code != UNANSWERED:  # with an unknown start, open reads are not dropped
-                answer: Any = calls.values.value(code)
-                self.members[e] = known.setdefault(code, frozenset(map(json_text, answer or ())))
-                self.repeated |= len(self.members[e]) < len(answer or ())
+                if code not in known:
+                    members = calls.values.members(code)
+                    known[code] = frozenset(map(sys.intern, members))  # All reads share one copy of each member.
+                    self.repeated |= len(known[code]) < len(members)
+                self.members[e] = known[code]
         began = choice.initial if choice is not None else None
         self.initial = None if began == "any" else frozenset(map(json_text, json.loads(began or "null") or ()))
 
