@@ -5,16 +5,109 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Bool, Int8, Int32
 from tracekit.kernels.engine import kernel
 
 Array = NDArray[np.int64]
+
+NEVER = 2**63 - 1
 
 NONE = 2**62
 """An empty leaf of a tree. It is larger than every position."""
 
 
 @kernel
-def queue_order(key: Array, bounds: Array, sorted_by: Array, state: Array, order_out: Array, stuck_out: Array) -> int:
+def rank_times(
+    key: Array, start: Array, end: Array, by_start: Array, by_end: Array, ranks_out: Int32, never_out: Int32
+) -> None:
+    """Numbers the distinct times of each key, one key after another. Each key gets one more number for "never".
+
+    by_start, by_end: the operations sorted by key, and then by that time.
+    ranks_out: shape (2, n): the numbers of the starts and of the ends.
+    """
+    n, started, ended, rank = len(key), 0, 0, 0
+    for k in range(len(never_out)):
+        while ended < n and key[by_end[ended]] == k:
+            time = end[by_end[ended]]
+            if started < n and key[by_start[started]] == k:
+                time = min(time, start[by_start[started]])
+            while started < n and key[by_start[started]] == k and start[by_start[started]] == time:
+                ranks_out[0, by_start[started]] = rank
+                started += 1
+            while ended < n and key[by_end[ended]] == k and end[by_end[ended]] == time:
+                ranks_out[1, by_end[ended]] = rank
+                ended += 1
+            if time != NEVER:
+                rank += 1
+        while started < n and key[by_start[started]] == k:  # A clock that was set back puts a start after all ends.
+            ranks_out[0, by_start[started]] = rank
+            started += 1
+            if started == n or key[by_start[started]] != k or start[by_start[started]] > start[by_start[started - 1]]:
+                rank += 1
+        never_out[k] = rank
+        rank += 1
+
+
+@kernel
+def find_inserts(
+    by_key: Array, key: Array, inserting: Bool, given: Array, answered: Array, table: Int32, insert_out: Int32
+) -> None:
+    """For each other operation, finds the one that inserted its result into the same key, or -1.
+
+    table: one zero for each value.
+    """
+    first = 0
+    while first < len(by_key):
+        last = first
+        while last < len(by_key) and key[by_key[last]] == key[by_key[first]]:
+            if inserting[by_key[last]]:
+                table[given[by_key[last]]] = last + 1
+            last += 1
+        for entry in by_key[first:last]:
+            found = 0 if inserting[entry] or answered[entry] < 0 else table[answered[entry]]
+            insert_out[entry] = by_key[found - 1] if found > first else -1
+        first = last
+
+
+@kernel
+def find_sightings(element: Int32, inserting: Bool, removing: Bool, start: Int32, end: Int32, out: Int32) -> None:
+    """For each element, finds the removal that ends first, and the sightings that end first and that start last.
+
+    element: for each operation, the element that it saw or inserted, or -1.
+    out: shape (3, elements), -1 on entry.
+    """
+    for entry in range(len(element)):
+        v = element[entry]
+        if v < 0 or inserting[entry]:
+            continue
+        if removing[entry] and (out[0, v] < 0 or end[entry] <= end[out[0, v]]):
+            out[0, v] = entry
+        if out[1, v] < 0 or end[entry] <= end[out[1, v]]:
+            out[1, v] = entry
+        if out[2, v] < 0 or start[entry] >= start[out[2, v]]:
+            out[2, v] = entry
+
+
+@kernel
+def next_free(enter: Int32, leave: Int32, next_out: Int32) -> None:
+    """For each position, finds the next one at which no element is certainly present.
+
+    enter, leave: shape (elements, 2), see `Elements`. next_out: zero on entry, with one extra position.
+    """
+    for v in range(len(enter)):
+        if leave[v, 0] > enter[v, 1] + 1:
+            next_out[enter[v, 1] + 1] += 1
+            next_out[leave[v, 0]] -= 1
+    depth, free = 0, 0
+    for p in range(len(next_out) - 1, -1, -1):
+        if depth == 0:
+            free = p
+        depth -= next_out[p]
+        next_out[p] = free
+
+
+@kernel
+def queue_order(key: Array, bounds: Int32, sorted_by: Int32, state: Int8, order_out: Int32, stuck_out: Array) -> int:
     """Orders elements so that they can enter and leave a queue, and returns how many were placed. O(n).
 
     One element precedes another if it entered before the other began to enter, or if it was seen at the head before an
@@ -85,7 +178,7 @@ def put(tree: Array, i: int, value: int) -> None:
     i += len(tree) // 2
     tree[i] = value
     i //= 2
-    while i >= 1:
+    while i >= 1 and tree[i] != min(tree[2 * i], tree[2 * i + 1]):
         tree[i] = min(tree[2 * i], tree[2 * i + 1])
         i //= 2
 
@@ -152,11 +245,12 @@ def raise_minima(cover: Array, node: int) -> None:
 
 
 @kernel
-def first_zero(cover: Array, low: int, high: int) -> int:
-    """The first leaf in low..high-1 that is zero, or -1. No leaf may be negative. O(log n)."""
+def first_zero(cover: Array, low: int, high: int, todo: Array) -> int:
+    """The first leaf in low..high-1 that is zero, or -1. No leaf may be negative. O(log n).
+
+    todo: a stack for the nodes to visit, leftmost on top: node, sum of the additions above it, first leaf, width.
+    """
     leaves = cover.shape[1] // 2
-    # The stack of nodes to visit, leftmost on top: node, sum of the additions above it, first leaf, width.
-    todo = np.empty((130, 4), np.int64)
     todo[0, 0], todo[0, 1], todo[0, 2], todo[0, 3] = 1, 0, 0, leaves
     height = 1
     while height > 0:
@@ -175,19 +269,6 @@ def first_zero(cover: Array, low: int, high: int) -> int:
 
 
 @kernel
-def release(trees: Array, at: int, low: int, high: int, nth: int, place_out: Array) -> int:
-    """Places at a cut the elements that can be pushed and popped there at once."""
-    v = find(trees[2], low, high, at)
-    while v >= 0:
-        place_out[v, 0], place_out[v, 1], place_out[v, 2], place_out[v, 3] = at, at, nth, 1
-        nth += 1
-        for row in range(3):
-            put(trees[row], v, NONE)
-        v = find(trees[2], low, high, at)
-    return nth
-
-
-@kernel
 def stack_order(
     elements: Array, first: Array, trees: Array, cover: Array, parts: Array, place_out: Array, stuck_out: Array
 ) -> int:
@@ -198,28 +279,23 @@ def stack_order(
     others can be ordered with or without it. Removing it may create new cuts.
 
     elements: shape (4, n), sorted by the first row: the end of the push, start of the pop, start of the push and end of
-        the pop. An element is certainly on the stack strictly between the first two.
+        the pop. An element is certainly on the stack strictly between the first two, which must ascend.
     first: for each point, the first element whose push ended there or later.
-    trees, cover: shapes (3, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with zeros.
+    trees, cover: shapes (2, 2 * leaves) and (2, 2 * leaves of points), filled with NONE and with zeros.
     parts: scratch space of shape (points + 2, 2).
-    place_out: shape (n, 4), -1 on entry: the cuts of the push and the pop, a serial number, and 1 if the cuts are
-        equal.
+    place_out: shape (n, 3), -1 on entry: the cuts of the push and the pop, and a serial number.
     stuck_out: shape (points, 2): the parts that have no bottom element. Their number is returned.
     """
     n, points = elements.shape[1], len(first) - 1
-    # Three trees over the unplaced elements: the start of each push; the negated end of the pop, for candidates for the
-    # bottom; and the start of the pop, for elements that can be pushed and popped at once.
-    began, ends, backward = trees[0], trees[1], trees[2]
+    # Two trees over the unplaced elements: the start of each push, and the negated end of the pop for the candidates.
+    began, ends, todo = trees[0], trees[1], np.empty((130, 4), np.int64)
     leaves, covers = trees.shape[1] // 2, cover.shape[1] // 2
     for v in range(n):
         began[leaves + v] = elements[2, v]
-        if elements[1, v] <= elements[0, v]:
-            backward[leaves + v] = elements[1, v]
-        elif elements[1, v] > elements[0, v] + 1:
+        if elements[1, v] > elements[0, v] + 1:
             cover[0, covers + elements[0, v] + 1] += 1
             cover[0, covers + elements[1, v]] -= 1
     fill(began)
-    fill(backward)
     height, cut, nth, stuck, depth = 0, 0, 0, 0, 0
     for p in range(points):
         depth += cover[0, covers + p]
@@ -230,7 +306,6 @@ def stack_order(
                 parts[height, 0], parts[height, 1] = cut, p
                 height += 1
             cut = p
-            nth = release(trees, p, first[p], n, nth, place_out)
     for p in range(points, covers):
         cover[0, covers + p] = NONE
     fill(cover[0])
@@ -251,27 +326,51 @@ def stack_order(
                     stuck += 1
                 break
             put(ends, v, NONE)
-            put(backward, v, NONE)
-            place_out[v, 0], place_out[v, 1], place_out[v, 2], place_out[v, 3] = left, right, nth, 0
+            place_out[v, 0], place_out[v, 1], place_out[v, 2] = left, right, nth
             nth += 1
             if elements[1, v] <= elements[0, v] + 1:
                 continue
             add(cover, elements[0, v] + 1, elements[1, v], -1)
             cut = left
-            p = first_zero(cover, elements[0, v] + 1, elements[1, v])
+            p = first_zero(cover, elements[0, v] + 1, elements[1, v], todo)
             while p >= 0:
                 cover[0, covers + p] = NONE
                 raise_minima(cover, covers + p)
-                nth = release(trees, p, first[p], high, nth, place_out)
                 parts[height, 0], parts[height, 1] = cut, p
                 height += 1
                 cut = p
-                p = first_zero(cover, p + 1, elements[1, v])
+                p = first_zero(cover, p + 1, elements[1, v], todo)
             if cut > left:
                 parts[height, 0], parts[height, 1] = cut, right
                 height += 1
                 break
     return stuck
+
+
+@kernel
+def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
+    """For elements that were never popped, finds when each must have left so that another operation could complete.
+
+    pushes: shape (n, 2): the start and end of each push, sorted by the end.
+    demands: shape (d, 3), sorted by the end: the start and end of a pop, and the end of its element's push or else -1.
+    """
+    waiting, height, entered = np.empty(len(pushes), np.int64), 0, 0
+    for d in range(len(demands)):
+        while entered < len(pushes) and pushes[entered, 1] < demands[d, 0]:
+            waiting[height] = entered
+            height += 1
+            entered += 1
+        kept = height
+        while kept > 0 and pushes[waiting[kept - 1], 1] > demands[d, 2]:
+            kept -= 1
+        for at in range(kept, height):
+            v = waiting[at]
+            if pushes[v, 0] > demands[d, 2] and pushes[v, 1] < demands[d, 0]:
+                deadline_out[v] = demands[d, 1]
+            else:
+                waiting[kept] = v
+                kept += 1
+        height = kept
 
 
 @kernel

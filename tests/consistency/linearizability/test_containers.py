@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -131,6 +132,28 @@ def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> 
     judged = set(np.flatnonzero(chosen)) - interpreted.declined
     assert not searched.undecided and len(interpreted.declined) < 20
     assert set(interpreted.broken) == set(searched.broken) & judged and interpreted.broken
+
+
+@pytest.mark.parametrize("model", ["queue", "stack"])
+@pytest.mark.parametrize("scale", [1, 10**6])
+def test_guessed_results_of_open_removals_agree_with_the_definition(
+    model: str, scale: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    rng = random.Random(6)
+    several = [unique_history(model, rng, most=8, peeks=model != "stack") for _ in range(400)]
+    several = [
+        [replace(op, outcome="info") if op.f == CALLS[model][1] and rng.random() < 0.3 else op for op in ops]
+        for ops in several
+    ]
+    keys = [k for k, ops in enumerate(several) for _ in ops]
+    subhistories = cells_of_ops([op for ops in several for op in ops], model, keys)
+    left = distinct.decide(subhistories, scale).declined
+    monkeypatch.setattr(distinct, "LONG", 0)
+    findings = distinct.decide(subhistories, scale)
+    assert len(findings.declined) < len(left) / 2 and left & findings.broken.keys()
+    for key in left - findings.declined:
+        ops = several[subhistories.names[key]]
+        assert (key not in findings.broken) == linearizable_object(ops, *OBJECTS[model]), ops
 
 
 @pytest.mark.parametrize(

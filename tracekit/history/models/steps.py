@@ -5,12 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
@@ -27,7 +28,7 @@ class States:
     Parameters
     ----------
     name: the model's name.
-    calls: int64, shape (c, 3): the function, argument and result of each distinct call.
+    radix: the base in which a call's number has its function, argument and result plus 1 as digits.
 
     Attributes
     ----------
@@ -38,29 +39,26 @@ class States:
     seconds_left: Callable[[], float] | None = None
     seconds_taken = 0.0
 
-    def __init__(self, name: str, specification: Specification, functions: Sequence[str], values: Values, calls: Int64):
+    def __init__(self, name: str, specification: Specification, functions: Sequence[str], values: Values, radix: int):
         self.name, self.specification, self.values = name, specification, values
         self.states: list[Hashable] = [specification.initial]
         self.codes: dict[Hashable, int] = {specification.initial: 0}
         self._known: dict[tuple[int, int], tuple[int, ...]] = {}
-        self.without_result = self._silent(calls)
-        self._functions, self._calls = functions, calls
+        self._functions, self._radix = functions, radix
 
     def __len__(self) -> int:
         return len(self.states)
 
     def _call(self, argument: int) -> tuple[str, Hashable, Any]:
         """Decodes a call's name, argument and result. This is lazy, because most calls are never needed."""
-        f, given, answer = self._calls[argument].tolist()
-        result = UNKNOWN if answer == UNANSWERED else self.values.value(answer)
+        asked, answer = divmod(argument, self._radix)
+        f, given = divmod(asked, self._radix)
+        result = UNKNOWN if answer - 1 == UNANSWERED else self.values.value(answer - 1)
         return self._functions[f], self.values.value(given), result
 
-    @staticmethod
-    def _silent(calls: Int64) -> Int64:
-        """Shape (c,): for each call, the same call without a result. Calls are sorted so that this one comes first."""
-        new = np.ones(len(calls), np.bool_)
-        new[1:] = (calls[1:, 0] != calls[:-1, 0]) | (calls[1:, 1] != calls[:-1, 1])
-        return np.flatnonzero(new)[np.cumsum(new) - 1] if len(calls) else np.empty(0, np.int64)
+    def without_result(self, calls: Int64) -> Int64:
+        """For each call, the same call with an unknown result."""
+        return calls - calls % self._radix
 
     def text(self, code: int) -> str:
         """Describes a state for use in a sentence."""
@@ -90,7 +88,7 @@ class States:
             self._known[state, argument] = ()
             return ()
         codes = tuple(self._code(s, state, argument) for s in (result if isinstance(result, list) else [result]))
-        if self._functions[self._calls[argument, 0]] in self.specification.observers and set(codes) - {state}:
+        if self._functions[argument // self._radix**2] in self.specification.observers and set(codes) - {state}:
             raise self._model_error(
                 "a call that it names as an observer changes the state", state, self.call_text(argument)
             )
@@ -152,7 +150,7 @@ class States:
 
 
 def calls_of(operations: Operations, model: Model, specification: Specification) -> Actions:
-    """Encodes every operation as a numbered call. O(m log m).
+    """Encodes every operation as a numbered call. O(m).
 
     Failed operations and observers without a response are dropped, because they neither change nor constrain the state.
     """
@@ -169,7 +167,8 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     # Most recorders repeat the argument in the completion. Use that if the invocation is missing.
     given = np.where((operations.invoke < 0) & (invoked == ABSENT), returned, invoked)
     empty = (outcome == Outcome.FAIL) & _among(function, functions, specification.refusing)
-    outcome, returned = np.where(empty, Outcome.OK, outcome), np.where(empty, ABSENT, returned)
+    if empty.any():
+        outcome, returned = np.where(empty, Outcome.OK, outcome), np.where(empty, ABSENT, returned)
     ok, masks = outcome == Outcome.OK, {name: function == place for place, name in enumerate(functions)}
     returned, values = _plain_results(specification, masks, ok, given, returned, values)
     answered = np.where(ok, returned, UNANSWERED)
@@ -190,10 +189,12 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
         wrong |= _has_wrong_type(returned, returned_by, fits, values)
     lost = happened & (operations.invoke < 0) & (given == ABSENT) & ~wrong & (argued | (model.functions is None))
     kept = np.flatnonzero(happened & ~wrong & ~lost & ~(observer & (outcome == Outcome.INFO)))
-    triples = np.stack([function, given, answered], axis=1)[kept]
+    chosen = kept if len(kept) < n else slice(None)  # Most histories keep every operation, and need no copies.
+    calls = Calls(function[chosen], given[chosen], answered[chosen], functions, values)
     for whole, one in specification.drained.items():
-        kept, triples = _expand_drains(kept, triples, (_place(functions, whole), _place(functions, one)), values)
-    distinct, number = _distinct(triples)
+        kept, calls = _expand_drains(kept, calls, _place(functions, whole), _place(functions, one))
+        chosen = kept
+    radix = (len(values) + 1) | 1  # If it is odd, all digits affect the low bits, which the search hashes.
     if specification.narrowed is not None:
         returned_by = unique(answered[kept][observer[kept]])
         specification = specification.narrowed(
@@ -202,20 +203,20 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     checked = ok & ~wrong & ~lost & ~_among(function, functions, specification.acknowledged)
     silent = isin(returned, [ABSENT, *(() if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS))])
     checked &= ~(silent & _among(function, functions, specification.optional_results))
-    anything = np.full(len(kept), ANY, np.int64)
+    anything = np.broadcast_to(np.int64(ANY), len(kept))
     return Actions(
         operation=kept,
         equals=anything,
         or_equals=anything,
         differs=anything,
-        effect=np.where(observer[kept], ANY, COMPUTED),
-        argument=number,
-        start=operations.start[kept],
-        end=operations.end[kept],
+        effect=np.where(observer[chosen], ANY, COMPUTED),
+        argument=(calls.function * radix + calls.given) * radix + calls.answered + 1,
+        start=operations.start[chosen],
+        end=operations.end[chosen],
         malformed=np.flatnonzero(wrong),
         lost=np.flatnonzero(lost),
-        values=States(model.name, specification, functions, values, distinct),
-        calls=Calls(triples[:, 0], triples[:, 1], triples[:, 2], functions, values),
+        values=States(model.name, specification, functions, values, radix),
+        calls=calls,
         contradictory=np.flatnonzero(contradictory),
         checked=np.flatnonzero(checked)[int(specification.needs_two) :],
         unread=tuple(unread),
@@ -244,16 +245,17 @@ def _among(function: Int64, functions: Sequence[str], some: Iterable[str]) -> ND
     return isin(function, [_place(functions, name) for name in some])
 
 
-def _expand_drains(kept: Int64, triples: Int64, place: tuple[int, int], values: Values) -> tuple[Int64, Int64]:
-    """Expands each drain into one call per element, followed by one that found nothing."""
-    whole, single = (triples[:, 0] == place[0]) & (triples[:, 2] != UNANSWERED), []
-    for operation, answer in zip(kept[whole].tolist(), triples[whole, 2].tolist(), strict=True):
+def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[Int64, Calls]:
+    """Expands each drain into one call of the function `single` per element, followed by one that found nothing."""
+    values, whole, singles = calls.values, (calls.function == drain) & (calls.answered != UNANSWERED), []
+    for operation, answer in zip(kept[whole].tolist(), calls.answered[whole].tolist(), strict=True):
         members: Any = values.value(answer) or ()
         codes = [*(values.code(json_text(member)) for member in members), ABSENT]
-        single += [(operation, place[1], ABSENT, code) for code in codes]
-    every = np.concatenate([np.column_stack([kept, triples])[~whole], np.array(single, np.int64).reshape(-1, 4)])
-    every = every[order_by(every[:, 0])]
-    return every[:, 0], every[:, 1:]
+        singles += [(operation, single, ABSENT, code) for code in codes]
+    others = np.stack([kept, calls.function, calls.given, calls.answered])[:, ~whole]
+    every = np.concatenate([others, np.array(singles, np.int64).reshape(-1, 4).T], axis=1)
+    kept, function, given, answered = every.take(order_by(every[0]), axis=1)
+    return kept, replace(calls, function=function, given=given, answered=answered)
 
 
 def _place(functions: Sequence[str], name: str) -> int:
@@ -269,12 +271,3 @@ def _has_wrong_type(codes: Int64, chosen: NDArray[np.bool_], fits: Fits, values:
     bad = [code for code in distinct.tolist() if not fits(values.value(code))]
     wrong[chosen] = isin(codes[chosen], bad)
     return wrong
-
-
-def _distinct(triples: Int64) -> tuple[Int64, Int64]:
-    """The distinct calls, including one without a result for each function and argument, and each call's number."""
-    base = int(triples.max(initial=0)) + 2
-    asked = (triples[:, 0] * base + triples[:, 1]) * base + 1
-    codes, number = factorize(np.append(asked + triples[:, 2], unique(asked) + UNANSWERED))
-    asked, answer = np.divmod(codes, base)
-    return np.stack([*np.divmod(asked, base), answer - 1], axis=1), number[: len(triples)]

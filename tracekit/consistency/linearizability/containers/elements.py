@@ -5,10 +5,11 @@ from __future__ import annotations
 import itertools
 from collections.abc import Callable
 from dataclasses import field, replace
+from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed
 from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, broken_by
@@ -16,6 +17,7 @@ from tracekit.consistency.history import BEFORE
 from tracekit.consistency.subhistories import Subhistories
 from tracekit.history.models import ABSENT
 from tracekit.history.operations import NEVER
+from tracekit.kernels.engine import kernels
 
 INSERTING = frozenset({"enqueue", "push", "insert"})
 
@@ -37,13 +39,13 @@ class Line:
 
     Attributes
     ----------
-    start, end: int64, shape (k,): the positions of every operation.
-    never: int64, shape (keys,): the position at which the elements that stay are considered removed.
+    start, end: shape (k,): the positions of every operation.
+    never: shape (keys,): the position at which the elements that stay are considered removed.
     """
 
-    start: Int64
-    end: Int64
-    never: Int64
+    start: Int32
+    end: Int32
+    never: Int32
 
     @property
     def length(self) -> int:
@@ -53,14 +55,11 @@ class Line:
 
 def line_of(subhistories: Subhistories) -> Line:
     """Computes the positions of all operations. O(n log n)."""
-    a, n, keys = subhistories.actions, len(subhistories.key), len(subhistories)
-    time = np.concatenate([a.start, a.end, np.full(keys, NEVER, np.int64)])
-    key = np.concatenate([subhistories.key, subhistories.key, np.arange(keys)])
-    order = order_by(key, time)
-    time, key = time[order], key[order]
-    rank = np.empty(len(order), np.int64)
-    rank[order] = np.cumsum(np.r_[False, (time[1:] != time[:-1]) | (key[1:] != key[:-1])])
-    return Line(rank[:n], rank[n : 2 * n], rank[2 * n :])
+    a, key = subhistories.actions, subhistories.key
+    ranks, never = np.empty((2, len(key)), np.int32), np.empty(len(subhistories), np.int32)
+    run = kernels("containers", work=4 * len(key))
+    run.rank_times(key, a.start, a.end, order_by(key, a.start), order_by(key, a.end), ranks, never)
+    return Line(ranks[0], ranks[1], never)
 
 
 @immutable
@@ -80,26 +79,26 @@ class Elements:
 
     subhistories: Subhistories
     line: Line
-    insert: Int64
-    remove: Int64
-    first: Int64
-    last: Int64
-    enter: Int64
-    leave: Int64
-    seen: Int64
+    insert: Int32
+    remove: Int32
+    first: Int32
+    last: Int32
+    enter: Int32
+    leave: Int32
+    seen: Int32
     empties: Int64
     anomalies: dict[int, Broken] = field(default_factory=dict)
 
     def __len__(self) -> int:
         return len(self.insert)
 
-    @property
+    @cached_property
     def key(self) -> Int64:
         """Shape (m,): the key of each element."""
         return self.subhistories.key[self.insert]
 
     @property
-    def first_seen(self) -> Int64:
+    def first_seen(self) -> Int32:
         """Shape (m,): the earliest end of an operation that saw each element at the head, or "never"."""
         return np.where(self.first >= 0, self.line.end[self.first], self.line.never[self.key])
 
@@ -129,50 +128,38 @@ def roles(subhistories: Subhistories) -> tuple[Bool, Bool, Bool]:
 
 
 def elements_of(subhistories: Subhistories) -> Elements:
-    """Finds the elements, given that none is inserted twice and every removal completed. O(n log n)."""
+    """Finds the elements, given that none is inserted twice and every removal has a result. O(n log n)."""
     calls, line = subhistories.calls, line_of(subhistories)
     inserting, removing, empty = roles(subhistories)
-    size = len(calls.values) + 1
-    code = subhistories.key * size + np.where(inserting, calls.given, calls.answered)
-    inserts = np.flatnonzero(inserting)
-    inserts = inserts[order_by(code[inserts])]
-    heads = np.flatnonzero(~inserting & ~empty)
+    key, run = subhistories.key, kernels("containers", work=4 * len(subhistories.key))
+    seen, table = np.empty(len(key), np.int32), np.zeros(len(calls.values), np.int32)
+    run.find_inserts(order_by(key), key, inserting, calls.given, calls.answered, table, seen)
+    matched = seen >= 0
     # An insert that never completed and that nobody saw need not have happened.
-    wanted = np.sort(code[heads])
-    known = np.searchsorted(wanted, code[inserts], side="right") > np.searchsorted(wanted, code[inserts])
-    inserts = inserts[known | (subhistories.actions.end[inserts] != NEVER)]
-    of = np.searchsorted(code[inserts], code[heads])
-    matched = np.zeros(len(heads), np.bool_)
-    matched[of < len(inserts)] = code[inserts][of[of < len(inserts)]] == code[heads][of < len(inserts)]
-    seen = np.full(len(subhistories.key), -1, np.int64)
-    seen[inserts] = np.arange(len(inserts))
-    seen[heads[matched]] = of[matched]
-    never_inserted, heads = heads[~matched], heads[matched]
-    remove, first, last = (np.full(len(inserts), -1, np.int64) for _ in range(3))
-    for chosen, by, slots in ((heads, -line.end, first), (heads, line.start, last)):
-        order = chosen[order_by(by[chosen])]
-        slots[seen[order]] = order
-    takers = heads[removing[heads]]
-    takers = takers[order_by(-line.end[takers])]
-    remove[seen[takers]] = takers
+    happened = inserting & (subhistories.actions.end != NEVER)
+    happened[seen[matched]] = True
+    inserts, number = np.flatnonzero(happened).astype(np.int32), np.cumsum(happened, dtype=np.int32) - 1
+    seen = np.where(matched, number[seen], np.where(happened, number, -1))
+    sightings = np.full((3, len(inserts)), -1, np.int32)
+    run.find_sightings(seen, inserting, removing, line.start, line.end, sightings)
+    remove, first, last = sightings
     never = line.never[subhistories.key[inserts]]
     began, ended = line.start[inserts], line.end[inserts]
     enter = np.stack([began, np.where(first >= 0, np.minimum(ended, line.end[first]), ended)], axis=1)
     last_seen = np.where(last >= 0, np.maximum(began, line.start[last]), began)
     leave = np.stack([np.where(remove >= 0, last_seen, never), np.where(remove >= 0, line.end[remove], never)], axis=1)
     elements = Elements(subhistories, line, inserts, remove, first, last, enter, leave, seen, np.flatnonzero(empty))
-    _find_anomalies(elements, never_inserted, takers, heads)
+    _find_anomalies(elements, np.flatnonzero(~inserting & ~empty & ~matched), np.flatnonzero(matched), removing)
     return elements
 
 
-def _find_anomalies(elements: Elements, never_inserted: Int64, takers: Int64, heads: Int64) -> None:
+def _find_anomalies(elements: Elements, never_inserted: Int64, heads: Int64, removing: Bool) -> None:
     """Finds elements that were seen but never inserted, not yet inserted, or already removed."""
-    subhistories, line, of = elements.subhistories, elements.line, elements.seen
-    early = heads[line.end[heads] < line.start[elements.insert[of[heads]]]]
-    again = takers[elements.remove[of[takers]] != takers]
-    remove = elements.remove[of[heads]]
-    late = heads[(remove >= 0) & (line.start[heads] > line.end[remove])]
-    late = late[~isin(late, again)]
+    subhistories, line, of = elements.subhistories, elements.line, elements.seen[heads]
+    early, remove = heads[line.end[heads] < line.start[elements.insert[of]]], elements.remove[of]
+    heads, remove = heads[remove != heads], remove[remove != heads]
+    again = heads[removing[heads]]
+    late = heads[~removing[heads] & (remove >= 0) & (line.start[heads] > line.end[remove])]
     groups = zip(ANOMALIES, (never_inserted, early, again, late), strict=True)
     anomalies = [(int(line.end[e]), e, anomaly) for anomaly, some in groups for e in some.tolist()]
     for _, entry, anomaly in sorted(anomalies):
@@ -198,7 +185,7 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
     return broken_by(elements.subhistories, anomaly, text, {*others.values(), entry}, breaks=entry)
 
 
-def by_key(subhistories: Subhistories, at: Int64, rank: Int64) -> dict[int, Int64]:
+def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[int, Int64]:
     """For each key, the operations that have a position, sorted by position and rank."""
     placed = np.flatnonzero(at >= 0)
     placed = placed[order_by(subhistories.key[placed], at[placed], rank[placed])]
@@ -206,14 +193,11 @@ def by_key(subhistories: Subhistories, at: Int64, rank: Int64) -> dict[int, Int6
     return {int(subhistories.key[part[0]]): subhistories.actions.operation[part] for part in parts if len(part)}
 
 
-def next_possibly_empty(elements: Elements) -> Int64:
+def next_possibly_empty(elements: Elements) -> Int32:
     """Shape (positions + 1,): the next position, from each one on, at which the container may be empty."""
-    length = elements.line.length
-    low, high = elements.enter[:, 1], elements.leave[:, 0]
-    chosen = high > low + 1
-    depth = np.bincount(low[chosen] + 1, minlength=length + 1) - np.bincount(high[chosen], minlength=length + 1)
-    free = np.where(np.cumsum(depth) == 0, np.arange(length + 1), length)
-    return np.minimum.accumulate(free[::-1])[::-1]
+    following = np.zeros(elements.line.length + 1, np.int32)
+    kernels("containers", work=len(following)).next_free(elements.enter, elements.leave, following)
+    return following
 
 
 def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[int]:
@@ -274,7 +258,7 @@ def describe_blocked(
     )
 
 
-def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int64:
+def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int32:
     """For each operation that found its container empty, the first position from its start at which it may be.
 
     If that position lies after the operation's end, its key is added to `broken`.
@@ -293,6 +277,7 @@ def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int6
             if not len(lost):
                 broken[key] = describe_blocked(elements, "empty-while-occupied", entry, members, what)
                 continue
+            lost = lost[order_by(subhistories.calls.given[elements.insert[lost]])]
             names = [elements.name(v) for v in lost]
             which = listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
             many = which if len(names) == 1 else f"{len(names)} elements"

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Int32, Int64, inverse_permutation, order_by
 from tracekit.consistency.findings import Broken, Findings
 from tracekit.consistency.linearizability.containers.elements import (
     Elements,
@@ -71,7 +71,7 @@ def _priority(elements: Elements) -> Int64:
 
 
 def _linearizations(
-    elements: Elements, nth: Int64, heads: Int64, unblocked: Int64, empty_at: Int64
+    elements: Elements, nth: Int64, heads: Int64, unblocked: Int64, empty_at: Int32
 ) -> dict[int, Int64]:
     """A linearization of each key, with removals as early as possible and peeks and inserts as late as possible.
 

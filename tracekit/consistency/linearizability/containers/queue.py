@@ -6,7 +6,7 @@ from itertools import permutations
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int32, Int64, inverse_permutation, order_by, unique
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
 from tracekit.consistency.linearizability.containers.elements import (
@@ -31,10 +31,10 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     m, keys = len(elements), len(elements.subhistories)
     bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
-    sorted_by = np.stack([order_by(bound) for bound in bounds])
-    order, stuck = np.zeros(m, np.int64), np.full((keys, 3), -1, np.int64)
+    sorted_by = np.stack([order_by(bound).astype(np.int32) for bound in bounds])
+    order, stuck = np.zeros(m, np.int32), np.full((keys, 3), -1, np.int64)
     run = kernels("containers", work=8 * m * scale)
-    placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int64), order, stuck)
+    placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int8), order, stuck)
     broken = {
         key: _out_of_order(elements, key, [v for v in stuck[key].tolist() if v >= 0])
         for key in np.flatnonzero(stuck[:, 0] >= 0).tolist()
@@ -83,7 +83,7 @@ def _describe_cycle(elements: Elements, key: int, cycle: tuple[int, ...], ties: 
     return broken_by(elements.subhistories, "out-of-order", text, core, ties=shown, facts=facts)
 
 
-def _linearizations(elements: Elements, order: Int64, empty_at: Int64) -> dict[int, Int64]:
+def _linearizations(elements: Elements, order: Int32, empty_at: Int32) -> dict[int, Int64]:
     """A linearization of each key, with everything as early as the order and the chosen empty points allow."""
     line, subhistories = elements.line, elements.subhistories
     cuts = unique(empty_at)

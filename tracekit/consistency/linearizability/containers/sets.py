@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int32, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, broken_by
 from tracekit.consistency.linearizability.containers.elements import Line, by_key, line_of
@@ -78,7 +78,7 @@ def _members(subhistories: Subhistories) -> _Members:
     calls, line, role = subhistories.calls, line_of(subhistories), roles(subhistories)
     named, of = factorize(subhistories.key * (len(calls.values) + 1) + calls.given)
 
-    def best(chosen: Bool, by: Int64) -> Int64:
+    def best(chosen: Bool, by: Int32) -> Int64:
         slots = np.full(len(named), -1, np.int64)
         entries = np.flatnonzero(chosen)
         entries = entries[order_by(by[entries])]
@@ -109,8 +109,8 @@ def decide(subhistories: Subhistories) -> Findings:
     g = _members(subhistories)
     line = g.line
 
-    def at(entries: Int64, positions: Int64, missing: int) -> Int64:
-        return np.where(entries >= 0, positions[entries], missing)
+    def at(entries: Int64, positions: Int32 | Int64, missing: int) -> Int64:
+        return np.where(entries >= 0, positions[entries], np.int64(missing))
 
     took = np.zeros(len(g.key), np.bool_)
     took[g.of[g.role.took]] = True

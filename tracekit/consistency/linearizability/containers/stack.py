@@ -6,7 +6,7 @@ import itertools
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import Int32, Int64, order_by, unique
 from tracekit.base.words import listed
 from tracekit.consistency.findings import Broken, Findings, broken_by
 from tracekit.consistency.history import BEFORE
@@ -27,8 +27,9 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     It repeatedly removes an element that can lie below all others (see the kernel `stack_order`). If there is none, a
     few elements that keep the stack occupied throughout are enough to show it.
     """
-    m = len(elements)
-    order = order_by(elements.enter[:, 1])
+    # If an element's push and pop overlap, they can be adjacent in any linearization of the others.
+    lasting = np.flatnonzero(elements.enter[:, 1] < elements.leave[:, 0])
+    order, m = lasting[order_by(elements.enter[lasting, 1])], len(lasting)
     low, high = elements.enter[order, 1], elements.leave[order, 0]
     points = unique(np.concatenate([low, high, elements.line.never]))
     rows = np.stack(
@@ -40,10 +41,10 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         ]
     )
     first = np.searchsorted(rows[0], np.arange(len(points) + 1))
-    trees = np.full((3, 2 * _power(m)), layout.NONE, np.int64)
+    trees = np.full((2, 2 * _power(m)), layout.NONE, np.int64)
     cover = np.zeros((2, 2 * _power(len(points))), np.int64)
     parts, stuck = np.zeros((len(points) + 2, 2), np.int64), np.zeros((len(points) + 1, 2), np.int64)
-    place = np.full((m, 4), -1, np.int64)
+    place = np.full((m, 3), -1, np.int64)
     run = kernels("containers", work=40 * m * scale)
     count = run.stack_order(rows, first, trees, cover, parts, place, stuck)
     broken: dict[int, Broken] = {}
@@ -54,8 +55,18 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         if key not in broken or ended[wrong.breaks] < ended[broken[key].breaks]:
             broken[key] = wrong
     empty_at = check_empty_responses(elements, broken)
-    back = inverse_permutation(order)
-    return findings_of(elements, broken, lambda: _linearizations(elements, points, place[back], empty_at))
+    return findings_of(elements, broken, lambda: _linearizations(elements, order, points, place, empty_at))
+
+
+def deadlines(elements: Elements, lost: Int64) -> Int32:
+    """For elements that were never popped, sorted by the end of their push: when each was in the way of a pop."""
+    line, popped, empties = elements.line, np.flatnonzero(elements.remove >= 0), elements.empties
+    below = np.append(elements.enter[popped, 1], np.full(len(empties), -1, np.int32))
+    pops: Int64 = np.append(elements.remove[popped], empties)
+    demands = np.stack([line.start[pops], line.end[pops], below], axis=1)[order_by(line.end[pops])]
+    times = line.never[elements.key[lost]]
+    kernels("containers", work=4 * len(pops)).stack_deadlines(elements.enter[lost], demands, times)
+    return times
 
 
 def _power(size: int) -> int:
@@ -91,20 +102,22 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     return broken_by(elements.subhistories, "out-of-order", text, core, ties=ties, facts={"elements": names[:100]})
 
 
-def _linearizations(elements: Elements, points: Int64, place: Int64, empty_at: Int64) -> dict[int, Int64]:
-    """A linearization of each key, with every element pushed at its first cut and popped at its last.
+def _linearizations(
+    elements: Elements, lasting: Int64, points: Int32, place: Int64, empty_at: Int32
+) -> dict[int, Int64]:
+    """A linearization of each key, with every lasting element pushed at its first cut and popped at its last.
 
-    At one cut, pops come first, inner elements before outer ones. Then come the elements that are pushed and popped at
-    once, and finally the pushes, outer elements first.
+    At one position, pops come first, inner elements before outer ones. Then come the elements that are pushed and
+    popped at once, and finally the pushes, outer elements first.
     """
     m, n = len(elements), len(elements.subhistories.key)
-    at, rank = np.full(n, -1, np.int64), np.zeros(n, np.int64)
-    instant, nth = place[:, 3] == 1, place[:, 2]
-    at[elements.insert] = points[place[:, 0]]
-    rank[elements.insert] = np.where(instant, 2 * nth, 2 * (m + 1) + nth)
-    out = np.flatnonzero(elements.remove >= 0)
-    at[elements.remove[out]] = points[place[out, 1]]
-    rank[elements.remove[out]] = np.where(instant, 2 * nth + 1, -1 - nth)[out]
+    push_at, pop_at = elements.leave[:, 0].copy(), elements.leave[:, 0].copy()
+    push_rank, pop_rank = 2 * np.arange(m), 2 * np.arange(m) + 1
+    push_at[lasting], pop_at[lasting] = points[place[:, 0]], points[place[:, 1]]
+    push_rank[lasting], pop_rank[lasting] = 2 * (m + 1) + place[:, 2], -1 - place[:, 2]
+    at, rank, out = np.full(n, -1, np.int64), np.zeros(n, np.int64), elements.remove >= 0
+    at[elements.insert], rank[elements.insert] = push_at, push_rank
+    at[elements.remove[out]], rank[elements.remove[out]] = pop_at[out], pop_rank[out]
     at[elements.empties] = empty_at
     rank[elements.empties] = 2 * (m + 1) - 1
     return by_key(elements.subhistories, at, rank)

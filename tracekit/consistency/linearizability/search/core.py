@@ -126,7 +126,7 @@ def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
     observers = chosen & (a.effect == ANY)
     argument = a.argument
     if isinstance(a.values, States):
-        argument = np.where(chosen, a.values.without_result[argument], argument)
+        argument = np.where(chosen, a.values.without_result(argument), argument)
     loose = replace(
         a, argument=argument, start=np.where(chosen, BEGINNING, a.start), end=np.where(chosen, NEVER, a.end)
     )

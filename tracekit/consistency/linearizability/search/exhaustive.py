@@ -7,13 +7,15 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.base.threads import parallel_map
 from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.consistency.history import BEFORE, Tie, either
 from tracekit.consistency.linearizability.search.core import core_of
 from tracekit.consistency.linearizability.search.narrow import follow
-from tracekit.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, open_at_once, words_of
-from tracekit.consistency.subhistories import Subhistories, of_keys
+from tracekit.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, open_at_once, timeline, words_of
+from tracekit.consistency.subhistories import Subhistories, of_keys, select_entries
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
 from tracekit.order.happens_before import SAME_PROCESS
@@ -26,6 +28,14 @@ MAX_SHOWN = 12
 COUNTS_BEFORE = ("operations_before", "completed_before")
 """The facts of a violation that count operations from the beginning of its key."""
 
+SHARD, SHARD_MEMORY = 50_000, 2**26
+"""From twice this many operations on, the keys are divided into shards of about this size for all processors.
+The configurations of each may take this many bytes.
+"""
+
+FIRST_SHARE = 0.25
+"""The part of the budget that the shards share. The keys for which that is too little are searched again in turn."""
+
 LOGGED = 10_000
 """Searches of up to this many operations log the path to every configuration, for certificates."""
 
@@ -36,8 +46,71 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
     memory: the bytes that configurations may take. A budget above one minute raises this, up to half of the machine's.
     scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
     """
-    widths, total = open_at_once(subhistories), len(subhistories.key)
     memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
+    a, total = subhistories.actions, len(subhistories.key)
+    findings, widest, peak, rest = Findings(), 0, 1, subhistories
+    # Appends and step functions need Python for each new state, so they gain nothing from threads.
+    if total >= 2 * SHARD and a.calls is None and (a.argument == ANY).all():
+        done = _search_shards(subhistories, budget)
+        undecided = [key for one in done for key in one.undecided]
+        findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
+        widest, peak = max((one.widest for one in done), default=0), max((one.peak for one in done), default=1)
+        rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided)) if done else subhistories
+    last = _search(rest, budget, memory, scale, total)
+    method = f"search ({_why(subhistories)}; {max(widest, last.widest)} open at once)"
+    return findings | Findings(
+        last.broken,
+        last.undecided,
+        last.orders,
+        {"search": (method, int(np.count_nonzero(subhistories.sizes)))},
+        facts={"configurations": max(peak, last.peak)} if total else {},
+    )
+
+
+@immutable
+class _Searched:
+    """What `Findings` says about some keys, and the most operations and configurations that one had at once."""
+
+    broken: dict[int, Broken]
+    undecided: dict[int, Undecided]
+    orders: dict[int, Int64]
+    widest: int
+    peak: int
+
+
+def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched]:
+    """Searches groups of keys at the same time; none if there is only one group, or after Ctrl-C.
+
+    The groups and their budgets depend only on the history, so the results do not depend on the machine. A group that
+    ends undecided is not charged, so a hard key still has the whole budget when it is searched again.
+    """
+    ends, total = np.cumsum(subhistories.sizes), len(subhistories.key)
+    cuts = unique(np.append(ends[np.searchsorted(ends, np.arange(SHARD, total, SHARD))], (0, total)))
+    if len(cuts) <= 2:
+        return []
+    by_key = order_by(subhistories.key)
+    shards = [
+        (by_key[start:end], Budget(FIRST_SHARE * budget.left * (end - start) / total))
+        for start, end in itertools.pairwise(cuts.tolist())
+    ]
+
+    def search(shard: tuple[Int64, Budget]) -> _Searched:
+        return _search(select_entries(subhistories, shard[0]), shard[1], SHARD_MEMORY, 1, total)
+
+    try:
+        done = parallel_map(search, shards)
+    except KeyboardInterrupt:
+        for one in (budget, *(share for _, share in shards)):
+            one.interrupted = True
+        return []
+    budget.take(sum(share.steps for (_, share), one in zip(shards, done, strict=True) if not one.undecided))
+    return done
+
+
+def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int, total: int) -> _Searched:
+    """Searches the keys in turn. total: the operations of all shards."""
+    events = timeline(subhistories)
+    widths = open_at_once(subhistories, events)
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     orders: dict[int, Int64] = {}
@@ -45,7 +118,9 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
     words = np.where(widths > 0, words_of(widths), 0)
     for chosen in (words == width for width in unique(words[words > 0])):
         part = of_keys(subhistories, chosen)
-        sweep = Sweep(part, int(widths[chosen].max()), memory, total <= LOGGED)
+        sweep = Sweep(
+            part, int(widths[chosen].max()), memory, total <= LOGGED, events if part is subhistories else None
+        )
         for key, outcome in sweep.run(budget, scale):
             of_key = part
             if outcome is None:
@@ -64,14 +139,7 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
         if total <= MAX_CERTIFIED:
             orders.update(sweep.orders())
         peak = max(peak, sweep.peak)
-    method = f"search ({_why(subhistories)}; {int(widths.max(initial=0))} open at once)"
-    return Findings(
-        broken,
-        undecided,
-        orders,
-        {"search": (method, int((widths > 0).sum()))},
-        facts={"configurations": peak} if total else {},
-    )
+    return _Searched(broken, undecided, orders, int(widths.max(initial=0)), peak)
 
 
 def _why(subhistories: Subhistories) -> str:

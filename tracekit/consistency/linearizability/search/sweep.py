@@ -69,8 +69,11 @@ class Stuck:
 
 
 def timeline(subhistories: Subhistories) -> Int64:
-    """The events of one key in time order. An invocation is 2 * entry, and a completion is 2 * entry + 1."""
-    return _timeline(subhistories)[0]
+    """The events sorted by key and time, invocations first. An invocation is 2 * entry, a completion 2 * entry + 1."""
+    a, key = subhistories.actions, subhistories.key
+    ended = np.flatnonzero(a.end != NEVER)
+    event = np.concatenate([np.arange(0, 2 * len(key), 2), 2 * ended + 1])
+    return event[order_by(np.concatenate([key, key[ended]]), np.concatenate([a.start, a.end[ended]]))]
 
 
 def previous(subhistories: Subhistories) -> Int64:
@@ -89,18 +92,13 @@ def previous(subhistories: Subhistories) -> Int64:
     return predecessor
 
 
-def open_at_once(subhistories: Subhistories) -> Int64:
-    """For each key, the largest number of operations that are open at once."""
-    widths = np.zeros(len(subhistories), np.int64)
-    event, _, _ = _timeline(subhistories)
-    if not len(event):
-        return widths
-    key = subhistories.key[event >> 1]
-    depth = np.cumsum(1 - 2 * (event & 1))
-    starts = np.flatnonzero(np.r_[True, key[1:] != key[:-1]])
-    base = np.zeros(len(starts), np.int64)
-    base[1:] = depth[starts[1:] - 1]
-    widths[key[starts]] = np.maximum.reduceat(depth, starts) - base
+def open_at_once(subhistories: Subhistories, events: Int64 | None = None) -> Int64:
+    """For each key, the largest number of operations that are open at once. events: the `timeline`, if at hand."""
+    widths, events = np.zeros(len(subhistories), np.int64), timeline(subhistories) if events is None else events
+    keys, first, _ = _spans(subhistories)
+    if len(keys):
+        depth = np.cumsum(1 - 2 * (events & 1))
+        widths[keys] = np.maximum.reduceat(depth, first) - np.where(first > 0, depth[first - 1], 0)
     return widths
 
 
@@ -109,17 +107,12 @@ def words_of(slots: Any) -> Any:
     return 1 + (slots - 1) // layout.BITS
 
 
-def _timeline(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
-    """The events sorted by key and time, invocations first, and where each key's events begin and end."""
-    a = subhistories.actions
-    n = len(subhistories.key)
-    ended = np.flatnonzero(a.end != NEVER)
-    event = np.concatenate([2 * np.arange(n), 2 * ended + 1])
-    time = np.concatenate([a.start, a.end[ended]])
-    event = event[order_by(subhistories.key[event >> 1], time, event & 1)]
-    key = subhistories.key[event >> 1]
-    first = np.flatnonzero(np.r_[True, key[1:] != key[:-1]]) if n else np.empty(0, np.int64)
-    return event, first, np.r_[first[1:], len(event)] if n else first
+def _spans(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
+    """The keys that have operations, and where the events of each begin and end in the `timeline`."""
+    crashed = subhistories.key[subhistories.actions.end == NEVER]
+    events = 2 * subhistories.sizes - np.bincount(crashed, minlength=len(subhistories))
+    keys, end = np.flatnonzero(events), np.cumsum(events)
+    return keys, (end - events)[keys], end[keys]
 
 
 def from_states(
@@ -166,10 +159,17 @@ def states_at(
 class Sweep:
     """The arrays for running the kernel over some keys, and the handling of each reason for which it stops."""
 
-    def __init__(self, subhistories: Subhistories, slots: int, memory: int = MEMORY, logged: bool = False) -> None:
+    def __init__(
+        self,
+        subhistories: Subhistories,
+        slots: int,
+        memory: int = MEMORY,
+        logged: bool = False,
+        events: Int64 | None = None,
+    ) -> None:
         self.subhistories, words = subhistories, words_of(slots)
-        self.events, first, end = _timeline(subhistories)
-        self.key_of = subhistories.key[self.events[first] >> 1]
+        self.events = timeline(subhistories) if events is None else events
+        self.key_of, first, end = _spans(subhistories)
         # Take short keys first, so that an exhausted budget leaves as few as possible undecided.
         by_size = order_by(end - first)
         self.key_of = self.key_of[by_size]
@@ -208,7 +208,8 @@ class Sweep:
         deadline = np.full(n, NEVER, np.int64)
         completions = np.flatnonzero(self.events & 1)
         deadline[self.events[completions] >> 1] = completions
-        actions[:, :5] = np.stack(columns, axis=1) if n else 0
+        for field, column in enumerate(columns):
+            actions[:, field] = column
         actions[:, moves.SAME] = same
         actions[:, moves.REQUIRED] = a.end != NEVER
         actions[:, moves.PLAIN] = plain
@@ -229,7 +230,8 @@ class Sweep:
         """A sweep for use with `start` and `advance`; None if there are no operations."""
         if not len(subhistories.key):
             return None
-        return cls(subhistories, int(open_at_once(subhistories).max()), memory)
+        events = timeline(subhistories)
+        return cls(subhistories, int(open_at_once(subhistories, events).max()), memory, events=events)
 
     def start(self, state: int) -> None:
         """Restarts the first key from a state."""
