@@ -143,6 +143,8 @@ def test_guessed_results_of_open_removals_agree_with_the_definition(
     several = [unique_history(model, rng, most=8, peeks=model != "stack") for _ in range(400)]
     several = [
         [replace(op, outcome="info") if op.f == CALLS[model][1] and rng.random() < 0.3 else op for op in ops]
+        if rng.random() < 0.5
+        else [*ops, Op(CALLS[model][1], None, None, "info", rng.randint(0, 10), None)]
         for ops in several
     ]
     keys = [k for k, ops in enumerate(several) for _ in ops]
