@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from typing import Any
 
 import numpy as np
@@ -11,7 +12,18 @@ from hypothesis import strategies as st
 
 from tests.strategies import examples
 from tracekit.analysis import analyze
-from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, operations_of, out_of_turn, overlapping
+from tracekit.history.operations import (
+    BEGINNING,
+    NEVER,
+    Operations,
+    Outcome,
+    _pair,
+    _pair_in_turn,
+    operations_of,
+    out_of_turn,
+    overlapping,
+)
+from tracekit.order.program import ProgramOrder
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
@@ -215,3 +227,26 @@ def test_an_answer_that_stands_before_its_invocation_is_in_doubt() -> None:
     assert found.doubtful.tolist() == [False, True, True, False]
     assert found.problems["completion before the invocation of its operation"].count == 1
     assert found.problems["completion without invocation"].count == 1
+
+
+def test_pairing_in_turn_agrees_with_the_general_pairing() -> None:
+    draw, taken = random.Random(0), 0
+    for _ in range(1500):
+        rows, numbered = [], draw.random() < 0.5
+        for number in range(draw.randint(0, 5)):
+            call = row(draw.choice(["a", "b", "nemesis"]), "invoke", key=draw.randint(0, 1))
+            call |= {"op": number} if numbered else {}
+            rows += [call, call | {"kind": draw.choice(["ok", "fail", "info"])}]
+        for _ in range(draw.randint(0, 2) if rows else 0):
+            at, field = draw.randrange(len(rows)), draw.choice(["f", "key", "op", "kind", "place"])
+            if field == "place":
+                rows.insert(draw.randrange(len(rows)), rows.pop(at))
+            else:
+                values = {"f": ["write", None], "kind": ["invoke", "ok", "internal"]}.get(field, [0, 1, 2, None])
+                rows[at] = rows[at] | {field: draw.choice(values)}
+        trace = made(rows)
+        if fast := _pair_in_turn(trace, ProgramOrder.of(trace)):
+            *arrays, problems = _pair(trace, ProgramOrder.of(trace))
+            assert [array.tolist() for array in fast[:3]] == [array.tolist() for array in arrays] and not problems, rows
+            taken += 1
+    assert 500 < taken < 1300

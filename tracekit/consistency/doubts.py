@@ -128,7 +128,9 @@ def _event_times(execution: Execution) -> Int64:
     """Shape (n,): the time of every event, from the column that orders the history."""
     column = execution.operations.real_time.column
     times = None if column is None else execution.trace.get(column)
-    return np.arange(len(execution.trace)) if times is None else np.where(times.present, times.values, ALWAYS)
+    if times is None:
+        return np.arange(len(execution.trace))
+    return times.values if times.valid is None else np.where(times.valid, times.values, ALWAYS)
 
 
 def _last_times(trace: Trace, time: Int64) -> Int64:

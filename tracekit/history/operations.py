@@ -16,11 +16,13 @@ from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
+from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import Basis, compare_clocks
 from tracekit.order.skew import Skew
+from tracekit.trace.assemble import advances
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import NEMESIS, Kind
@@ -83,6 +85,8 @@ class TimeSource:
         return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
 
 
+_Pairs = tuple[Int64, Int64, Bool, dict[str, Problem]]
+"""The attributes `invoke`, `completion`, `doubtful` and `problems` of `Operations`."""
 _Times = tuple[TimeSource, Int64, Bool | None]
 """A time source, the time of every row of the trace, and which rows have one (None: all that matter)."""
 
@@ -137,9 +141,10 @@ def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]
     if column is None or not n:
         return np.zeros(n, np.int64), [None]
     present = column.present
-    distinct, of = factorize(column.values[present])
-    key = np.full(n, len(distinct))
-    key[present] = of
+    distinct, key = factorize(column.values if present.all() else column.values[present])
+    if len(key) < n:
+        key, of = np.full(n, len(distinct)), key
+        key[present] = of
     names = distinct.tolist()
     if column.texts is not None:
         texts = column.texts.to_pylist()
@@ -163,6 +168,34 @@ def operations_of(
     skew_ns: the caller's bound on how far the clients' clocks differ.
     """
     program = program or ProgramOrder.of(trace)
+    invoke, completion, doubtful, problems = _pair_in_turn(trace, program) or _pair(trace, program)
+    order = order or partial(_happens_before, trace, program)
+    times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
+    return _operations(trace, invoke, completion, doubtful, problems, times)
+
+
+def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
+    """What `_pair` returns, without sorting, if each client completes a call before its next one. Otherwise None."""
+    if not program.in_file_order:
+        return None
+    is_client, is_invoke = _client_rows(trace), trace.kind == Kind.INVOKE
+    count = np.count_nonzero(is_client & is_invoke)
+    invoke, completion = np.empty(count, np.int64), np.full(count, -1, np.int64)
+    loops = kernels("order", work=len(trace))
+    if not loops.pair_in_turn(trace.process, is_client, is_invoke, len(trace.processes), invoke, completion):
+        return None
+    last = np.where(completion >= 0, completion, invoke)
+    if any(column.differs(invoke, last).any() for column in map(trace.get, ("f", "key", "op")) if column is not None):
+        return None
+    if (op := trace.get("op")) is not None and (numbered := op.present[is_client]).any():
+        numbers = op.values[invoke].astype(np.int64, copy=False)
+        if not numbered.all() or not advances(trace.process[invoke], numbers, numbers):
+            return None
+    return invoke, completion, np.zeros(count, np.bool_), {}
+
+
+def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
+    """Pairs the rows of any history, and notes those that do not fit."""
     rows = program.rows
     ordered, start_of_group, with_op = _group_by_op(trace, rows[_client_rows(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
@@ -197,9 +230,7 @@ def operations_of(
     completion = np.where(invoked & ~answered, -1, ordered[places + answered])
     doubtful = _find_doubtful(start_of_group, with_op, again, duplicate | first_answers)
     doubtful = (doubtful | unfit | np.append(unfit[1:], False)[: len(unfit)])[places]
-    order = order or partial(_happens_before, trace, program)
-    times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
-    return _operations(trace, invoke, completion, doubtful, problems, times)
+    return invoke, completion, doubtful, problems
 
 
 def _happens_before(trace: Trace, program: ProgramOrder) -> HappensBefore:
@@ -323,7 +354,7 @@ def _take(column: Column, rows: Int64) -> Column:
 def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
     """The column's value at each invocation, or at the completion if it is missing there."""
     first = (invoke >= 0) & column.has(invoke)
-    return _take(column, np.where(first, invoke, completion))
+    return _take(column, invoke if first.all() else np.where(first, invoke, completion))
 
 
 def overlapping(trace: Trace, operations: Operations) -> Bool:
@@ -336,9 +367,11 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     n = len(process)
     begun = trace.seq[operations.row]  # A completion stands in for a missing invocation.
     answered = np.where(completion >= 0, trace.seq[completion], begun)
-    order = order_by(process, begun) if n else np.empty(0, np.int64)
-    p, b, a = process[order], begun[order], answered[order]
     overlaps = np.zeros(n, np.bool_)
+    if advances(process, begun, np.maximum(begun, answered)):
+        return overlaps
+    order = order_by(process, begun)
+    p, b, a = process[order], begun[order], answered[order]
     # Any overlap also shows between neighbours, so the loop visits only the processes where it does.
     neighbour = np.zeros(n, np.bool_)
     neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
@@ -357,10 +390,13 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     """
     n = len(operations)
     early = np.zeros(n, np.bool_)
-    order = order_by(operations.process, trace.seq[operations.row]) if n else np.empty(0, np.int64)
-    process, start, end = operations.process[order], operations.start[order], operations.end[order]
-    begun = np.where(start == BEGINNING, np.where(end == NEVER, BEGINNING, end), start)
-    finished = np.where(end == NEVER, begun, np.maximum(begun, end))
+    process, start, end, seq = operations.process, operations.start, operations.end, trace.seq[operations.row]
+    begun = np.where((start == BEGINNING) & (end != NEVER), end, start)
+    finished = np.where((end == NEVER) | (end < begun), begun, end)
+    if slack >= -1 and advances(process, seq, seq) and advances(process, begun, finished):
+        return early
+    order = order_by(process, seq)
+    process, begun, finished = process[order], begun[order], finished[order]
     # Any contradiction also shows between neighbours, so the loop visits only the clients where it does.
     clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))])
     if len(clients):
@@ -376,7 +412,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     """Picks the column that orders the operations in real time. rows: one for each operation."""
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
     recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
-    whole = [(name, column) for name, column in recorded if column.present[_client_rows(trace)].all()]
+    whole = [(name, c) for name, c in recorded if c.valid is None or c.valid[_client_rows(trace)].all()]
     if not recorded:
         source = TimeSource(None, "file order (assumed: one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None

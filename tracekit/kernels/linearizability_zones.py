@@ -11,19 +11,24 @@ Array = NDArray[np.int64]
 
 
 @kernel
-def zones(start: Array, end: Array, cluster: Array, first_out: Array, last_out: Array) -> None:
-    """For each cluster (a write and its reads), finds the operation that ends first and the one that starts last.
+def zones(
+    start: Array, end: Array, writer: Array, cluster: Array, low_out: Array, high_out: Array, last_out: Array
+) -> None:
+    """For each cluster, finds the earliest end, the latest start, and the first operation that starts then.
 
-    first_out and last_out are -1 on entry. Operations with a negative cluster are skipped.
+    A read that ends before its write starts gets the cluster -1, because any other violation shows without it.
+    low_out, high_out: the time of the initial write on entry. A cluster without a writer keeps that as its low.
+    last_out: -1 on entry.
     """
     for i in range(len(start)):
         c = cluster[i]
-        if c < 0:
+        if c < 0 or (writer[c] >= 0 and end[i] < start[writer[c]]):
+            cluster[i] = -1
             continue
-        if first_out[c] < 0 or end[i] < end[first_out[c]]:
-            first_out[c] = i
-        if last_out[c] < 0 or start[i] > start[last_out[c]]:
-            last_out[c] = i
+        if writer[c] >= 0 and (last_out[c] < 0 or end[i] < low_out[c]):
+            low_out[c] = end[i]
+        if last_out[c] < 0 or start[i] > high_out[c]:
+            high_out[c], last_out[c] = start[i], i
 
 
 @kernel
@@ -34,7 +39,7 @@ def conflicts(
 
     low[c] is the earliest end in cluster c, and high[c] the latest start. Some operation of c precedes one of d exactly
     if low[c] < high[d]. So c and d conflict if low[c] < high[d] and low[d] < high[c]. `order` sorts the clusters by
-    key, then by min(low, high), with backward zones (high <= low) before forward ones.
+    min(low, high), with backward zones (high <= low) before forward ones.
 
     One sweep is enough. A conflict needs a forward zone (low < high), because two backward ones would give high[d] <=
     low[d] < high[c] <= low[c] < high[d]. Let c be the forward zone that comes first in `order`. If d is forward, then
@@ -42,17 +47,13 @@ def conflicts(
     remains to be tested, so it suffices to know the largest high among the forward zones before d. That zone's low is
     also before d's sort position. For a backward d it is strictly before, since d sorts first if low[c] == high[d].
     """
-    current = -1
-    reach = -1
-    for position in range(len(order)):
-        c = order[position]
-        if key[c] != current:
-            current = key[c]
-            reach = -1
+    reaches = np.full(len(count_out), -1, np.int64)
+    for c in order:
+        k = key[c]
+        reach = reaches[k]
         if reach >= 0 and low[c] < high[reach] and low[reach] < high[c]:
-            count_out[current] += 1
-            if first_out[current] < 0:
-                first_out[current] = reach
-                second_out[current] = c
+            count_out[k] += 1
+            if first_out[k] < 0:
+                first_out[k], second_out[k] = reach, c
         if low[c] < high[c] and (reach < 0 or high[c] > high[reach]):
-            reach = c
+            reaches[k] = c

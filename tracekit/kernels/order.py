@@ -28,6 +28,41 @@ def file_order(process: Int32, count: Int64, place_out: Int64) -> None:
 
 
 @kernel
+def advances(process: Int32, begin: Int64, end: Int64, processes: int) -> bool:
+    """Whether each row begins strictly after the previous row of its process has ended."""
+    previous = np.full(processes, -1, np.int64)
+    for row in range(len(process)):
+        p = process[row]
+        if previous[p] >= 0 and begin[row] <= end[previous[p]]:
+            return False
+        previous[p] = row
+    return True
+
+
+@kernel
+def pair_in_turn(
+    process: Int32, is_client: Bool, is_invoke: Bool, processes: int, invoke_out: Int64, completion_out: Int64
+) -> bool:
+    """Pairs each invocation with the next client row of its process. False if the two kinds do not alternate.
+
+    invoke_out, completion_out: one entry for each invocation. completion_out is -1 on entry.
+    """
+    pending, count = np.full(processes, -1, np.int64), 0
+    for row in range(len(process)):
+        p = process[row]
+        if not is_client[row]:
+            continue
+        if is_invoke[row] == (pending[p] >= 0):
+            return False
+        if is_invoke[row]:
+            invoke_out[count], pending[p] = row, count
+            count += 1
+        else:
+            completion_out[pending[p]], pending[p] = row, -1
+    return True
+
+
+@kernel
 def program_order(process: Int32, seq: Int64, starts_out: Int64, rows_out: Int64) -> int:
     """Groups the rows by process, keeping file order, and reports how that order relates to seq.
 

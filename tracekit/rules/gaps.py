@@ -165,7 +165,7 @@ class Gaps:
     def absent_processes(self) -> frozenset[str]:
         """Processes that the run names and that have no event, unless their coverage says that they were idle."""
         trace, coverage = self.trace, self.trace.run.coverage
-        eventless = np.flatnonzero(np.bincount(trace.process, minlength=len(trace.processes)) == 0)
+        eventless = np.flatnonzero(np.diff(self.execution.program_order.starts) == 0)
         named = {trace.processes[code] for code in eventless} | set(coverage).difference(trace.processes)
         idle = set(coverage) - self.partial
         return frozenset(named - idle - {NEMESIS})

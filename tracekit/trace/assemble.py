@@ -103,6 +103,11 @@ def assemble(
     )
 
 
+def advances(process: NDArray[np.int32], begin: NDArray[np.int64], end: NDArray[np.int64]) -> bool:
+    """Whether each row begins strictly after the previous row of its process has ended. O(n)."""
+    return bool(kernels("order", work=len(process)).advances(process, begin, end, int(process.max(initial=0)) + 1))
+
+
 def file_order(process: NDArray[np.int32], processes: int) -> NDArray[np.int64]:
     """Returns, for each row, the number of earlier rows with the same process. O(n)."""
     seq = np.empty(len(process), np.int64)

@@ -14,7 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
 from tracekit.base.statements import Assumed, facts_of
 from tracekit.base.words import count
-from tracekit.trace.assemble import file_order
+from tracekit.trace.assemble import advances, file_order
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among, in_every_reading
 from tracekit.trace.schema import Kind
@@ -37,10 +37,13 @@ def _without_repetitions(trace: Trace) -> Trace:
         return _without(trace, _equal(trace, _sharing(trace, place))[1])
     if trace.run.repeats == "keep":
         return trace
+    time = _times(trace)
+    if time is not None and time.valid is None and advances(trace.process, time.values, time.values):
+        return trace
     order = order_by(trace.process)
     pairs = _equal(trace, (order[:-1], order[1:]))
     again, certain = pairs[1], np.zeros(len(pairs[1]), np.bool_)
-    if (time := _times(trace)) is not None:
+    if time is not None:
         again, adjacent = _with_distant_repeats(trace, order, time, pairs)
         certain = adjacent & _has_fine_clock(trace, time, again)
     if trace.run.repeats == "drop" or certain.all():

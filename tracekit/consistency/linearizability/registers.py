@@ -109,23 +109,22 @@ class Clusters:
 def clusters_of(subhistories: Subhistories) -> Clusters:
     """Finds the clusters of keys that are all `written_once`. O(n log n)."""
     a, key = subhistories.actions, subhistories.key
-    size = max(len(a.values), 1)
     writes = a.effect != ANY
-    value = np.where(writes, a.effect, np.where(a.or_equals != ANY, ABSENT, a.equals))
-    written, reads = np.flatnonzero(writes), np.flatnonzero(~writes)
-    written = written[order_by(key[written] * size + value[written])]
-    cluster = np.full(len(key), -1, np.int64)
-    cluster[written] = np.arange(len(written))
-    if len(written):
-        # A table lookup is five times faster than a binary search, and is right unless keys share a value.
-        table = np.zeros(size, np.int64)
-        table[value[written]] = np.arange(len(written))
-        names, wanted = (key * size + value)[written], key[reads] * size + value[reads]
-        place = table[value[reads]]
-        missed = np.flatnonzero(names[place] != wanted)
-        place[missed] = np.minimum(np.searchsorted(names, wanted[missed]), len(written) - 1)
-        cluster[reads] = np.where(names[place] == wanted, place, -1)
-    initial = reads[value[reads] == subhistories.initial[key[reads]]]
+    value = np.where(writes, a.effect, a.equals)
+    value[~writes & (a.or_equals != ANY)] = ABSENT
+    written, size = np.flatnonzero(writes), max(len(a.values), 1)
+    # A table lookup is five times faster than a binary search, and is right unless keys share a value.
+    table = np.full(size, -1, np.int32)
+    table[value[written]] = np.arange(len(written), dtype=np.int32)
+    cluster = table[value].astype(np.int64)
+    missed = np.flatnonzero((cluster >= 0) & (np.append(key[written], -1)[cluster] != key))
+    if len(missed):
+        names, wanted = key[written] * size + value[written], key[missed] * size + value[missed]
+        order = order_by(names)
+        place = order[np.searchsorted(names[order][:-1], wanted)]
+        cluster[missed] = np.where(names[place] == wanted, place, -1)
+    unwritten = np.flatnonzero(cluster < 0)
+    initial = unwritten[value[unwritten] == subhistories.initial[key[unwritten]]]
     cluster[initial] = len(written) + key[initial]
     return Clusters(cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes)
 
@@ -141,7 +140,7 @@ class _Zones:
     low, high: for each cluster, its earliest completion and its latest invocation.
     last: for each cluster, the operation that began last.
     count: shape (keys,): the number of wrong reads and conflicting values.
-    rank: the position of each cluster in the sorted order.
+    order: the clusters that have operations, sorted by their zones.
     """
 
     clusters: Clusters
@@ -152,32 +151,26 @@ class _Zones:
     high: Int64
     last: Int64
     count: Int64
-    rank: Int64
+    order: Int64
 
 
 def _zones_of(subhistories: Subhistories) -> _Zones:
     a, key, n, keys = subhistories.actions, subhistories.key, len(subhistories.key), len(subhistories)
     clusters = clusters_of(subhistories)
     cluster, writer = clusters.cluster, clusters.writer
-    began = np.append(a.start, INITIAL_WRITE_TIME)[writer[cluster]] if n else a.start
-    # Leave these reads out. Any other violation shows without them.
-    wrong = np.flatnonzero((cluster < 0) | (a.end < began))
-    cluster[wrong] = -1
     run = kernels("linearizability_zones", work=2 * n)
-    first, last = (np.full(len(writer), -1, np.int64) for _ in range(2))
-    run.zones(a.start, a.end, cluster, first, last)
-    low = np.where(first >= 0, a.end[first], INITIAL_WRITE_TIME) if n else np.full(len(writer), INITIAL_WRITE_TIME)
-    low[len(writer) - keys :] = INITIAL_WRITE_TIME
-    high = np.where(last >= 0, a.start[last], INITIAL_WRITE_TIME) if n else low.copy()
+    low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
+    last = np.full(len(writer), -1, np.int64)
+    run.zones(a.start, a.end, writer, cluster, low, high, last)
+    wrong = np.flatnonzero(cluster < 0)
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
-    # Sort by key, then time, with forward zones after backward ones.
-    used = np.flatnonzero((last >= 0) | (low != INITIAL_WRITE_TIME))
-    order = used[order_by(cluster_key[used], np.minimum(low, high)[used], (low < high)[used])]
+    # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes, so almost sorted.
+    used = np.flatnonzero(last >= 0)
+    order = used[order_by(np.minimum(low, high)[used], (low < high)[used])]
     one, two = (np.full(keys, -1, np.int64) for _ in range(2))
-    count, rank = np.zeros(keys, np.int64), np.zeros(len(low), np.int64)
+    count = np.zeros(keys, np.int64)
     run.conflicts(order, cluster_key, low, high, one, two, count)
-    rank[order] = np.arange(len(order))
-    return _Zones(clusters, wrong, one, two, low, high, last, count + np.bincount(key[wrong], minlength=keys), rank)
+    return _Zones(clusters, wrong, one, two, low, high, last, count + np.bincount(key[wrong], minlength=keys), order)
 
 
 def _by_zones(subhistories: Subhistories) -> Findings:
@@ -193,7 +186,9 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     if broken or len(key) > MAX_CERTIFIED:
         return Findings(broken)
     # The linearization has the clusters in order, each with its write first and its reads by start time.
-    order = order_by(key, zones.rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
+    rank = np.zeros(len(zones.low), np.int64)
+    rank[zones.order] = np.arange(len(zones.order))
+    order = order_by(key, rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
     parts = np.split(a.operation[order], np.flatnonzero(np.diff(key[order])) + 1)
     return Findings(orders=dict(zip(unique(key).tolist(), parts, strict=False)))
 

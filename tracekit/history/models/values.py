@@ -260,15 +260,15 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
 
 
 def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Values]:
-    both = np.concatenate([invoked.values, returned.values])
-    present = np.concatenate([invoked.present, returned.present])
-    used = both[present]
-    if len(used) and int(used.min()) >= 0 and int(used.max()) < 4 * len(both):
+    columns = (invoked, returned)
+    low = min(int(column.values.min(where=column.present, initial=0)) for column in columns)
+    high = max(int(column.values.max(where=column.present, initial=-1)) for column in columns)
+    if low >= 0 and 0 <= high < 8 * len(invoked):
         # Small numbers serve as their own codes, because sorting a million of them costs more than the whole check.
-        numbers: Sequence[int] | Int64 = range(int(used.max()) + 1)
-        codes = np.where(present, both + 1, ABSENT)
-    else:
-        numbers, of = factorize(used)
-        codes = np.zeros(len(both), np.int64)
-        codes[present] = of + 1
+        first, second = ((column.values + 1) * column.present for column in columns)
+        return first, second, Values(["null"], range(high + 1))
+    present = np.concatenate([invoked.present, returned.present])
+    numbers, of = factorize(np.concatenate([invoked.values, returned.values])[present])
+    codes = np.zeros(len(present), np.int64)
+    codes[present] = of + 1
     return codes[: len(invoked)], codes[len(invoked) :], Values(["null"], numbers)
