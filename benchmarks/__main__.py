@@ -1,33 +1,43 @@
-"""Compares tracekit with other tools that do the same work: ``python -m benchmarks FOLDER [WORD ...]``.
+"""Times tracekit beside other tools that do the same work: ``python -m benchmarks FOLDER [WORD ...]``.
 
-Each line runs two whole processes on the same recording, first tracekit and then a peer. It shows their ratio in wall
-time and in CPU time, which a busy machine distorts less. If words are given, only lines that contain one of them are
-run.
-FOLDER caches the recordings (1 GB).
+Each line runs two whole processes in turn, three times, and shows the medians and the ratios of wall time, CPU time
+and memory. If words are given, only lines that contain one of them are run. FOLDER caches the recordings (3 GB).
 
-An environment variable holds each peer's command, which gets the recording as its last argument:
+An environment variable holds each peer's command. It gets the recording as its last argument, and must exit with 0 if
+the history is valid and with 1 if not:
 
-    PORCUPINE   a program with github.com/anishathalye/porcupine; lines of client,function,key,argument,result,start,end
-    FASTLIN     github.com/solarrabbit99/fastlin
-    AWDIT       github.com/lassemoldrup/AWDIT, for causal consistency (CCv)
+    PORCUPINE    a program with github.com/anishathalye/porcupine that reads the format `porcupine` of the workloads
+    FASTLIN      github.com/solarrabbit99/fastlin
+    AWDIT_RC     github.com/lassemoldrup/AWDIT, for read committed
+    AWDIT_CC     the same, for causal consistency
+    VERISTRONG   github.com/CzxingcHen/VeriStrong, for snapshot isolation
+    GO_ELLE      a program with pkg/elle of github.com/pingcap/tipocket, for strict serializability
 
-Lines without a peer are compared with the unavoidable work: reading the columns, parsing the JSON or importing the
-libraries. To measure a change, set BEFORE to the command of another tracekit, and every line is compared with that.
+Other lines are compared with the same run from Parquet, with a later run, or with the unavoidable work of reading the
+columns, parsing the JSON or importing the libraries. Two more variables replace the second process of every line:
+
+    BEFORE       the command of another tracekit, to measure a change
+    SCALE        a factor, such as 0.1, to compare with the same workload at that fraction or multiple of its size
 """
 
 from __future__ import annotations
 
-import json
 import os
+import platform
+import re
 import shlex
 import subprocess
 import sys
-import tempfile
 from dataclasses import dataclass
+from importlib.metadata import version
 from pathlib import Path
 
+from benchmarks.measure import Cost, medians, ratios, run
+
+ROOT = Path(__file__).parents[1]
+PAIRS = 3
 PYTHON = [sys.executable, "-c"]
-TRACEKIT = ["env", f"PYTHONPATH={Path(__file__).parents[1]}", sys.executable, "-m", "tracekit"]
+TRACEKIT = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "tracekit"]
 READ_COLUMNS = "import sys, pyarrow.parquet as parquet\nfor batch in parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
 PARSE_JSON = "import sys, orjson\nfor l in open(sys.argv[1], 'rb'): b'{' in l and orjson.loads(l[l.index(b'{'):])"
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
@@ -39,50 +49,62 @@ BASELINES = {
     "libraries": [*PYTHON, "import numpy, pyarrow.parquet"],
     "click": [*PYTHON, "import click"],
 }
-PEERS = {"PORCUPINE": ".csv", "FASTLIN": ".fastlin", "AWDIT": ".awdit"}
-"""The suffix of the file that each peer reads."""
-
-SAMPLE = str(Path(__file__).parents[1] / "sample_traces" / "raft-figure8.parquet")
+PEERS = {
+    "PORCUPINE": "porcupine", "FASTLIN": "fastlin", "AWDIT_RC": "plume", "AWDIT_CC": "plume", "VERISTRONG": "bincode",
+    "GO_ELLE": "edn",
+}  # fmt: skip
+"""The format that each peer reads."""
+PARQUET, LATER_RUN = "Parquet", "later run"
+SAMPLE = str(ROOT / "sample_traces" / "raft-figure8.parquet")
 
 
 @dataclass(frozen=True)
 class Line:
     """A line of the table.
 
-    recording: a name in `benchmarks.recordings`.
-    baseline: what tracekit is compared with.
-    fresh: whether to run with an empty cache of compiled code.
+    recording: a name for `benchmarks.recordings`, or an absolute path. Without one, the line runs ``--help``.
+    other: what tracekit is compared with. Beside `LATER_RUN`, it starts with an empty cache of compiled kernels.
     """
 
     work: str
     recording: str
     options: str
-    baseline: str
-    fresh: bool = False
+    other: str
+
+    @property
+    def exit_code(self) -> int:
+        """1 if the recording has a violation."""
+        return int("-broken" in self.recording or self.recording == SAMPLE)
 
 
-ONE, CAUSAL = "--check consistency.linearizable --model register", "--check consistency.causal-convergence"
+LINEAR, CAUSAL = "--check consistency.linearizable", "--check consistency.causal-convergence"
 LINES = (
-    Line("linearizable, 1 key", "register-1", ONE, "PORCUPINE"),
-    Line("linearizable, 1 key, stale", "register-1-stale", ONE, "PORCUPINE"),
-    Line("linearizable, 10 keys", "register-10", ONE, "PORCUPINE"),
-    Line("linearizable, 1000 keys", "register-1000", ONE, "PORCUPINE"),
-    Line("linearizable, 1000 keys, stale", "register-1000-stale", ONE, "PORCUPINE"),
-    Line("cas of 5 values, 100k, 10 keys", "cas", "--check consistency.linearizable --model cas-register", "PORCUPINE"),
-    Line("queue", "queue", "--check consistency.linearizable --model queue", "FASTLIN"),
-    Line("stack", "stack", "--check consistency.linearizable --model stack", "FASTLIN"),
-    Line("causal, 10 sessions", "causal-10", CAUSAL, "AWDIT"),
-    Line("causal, 100 sessions", "causal-100", CAUSAL, "AWDIT"),
-    Line("causal, 1000 sessions", "causal-1000", CAUSAL, "AWDIT"),
-    Line("txn read committed", "txn-10.parquet", "--expect read-committed", "columns"),
-    Line("txn read atomic", "txn-10.parquet", "--expect read-atomic", "columns"),
-    Line("txn causal, 10 sessions", "txn-10.parquet", "--expect causal", "columns"),
-    Line("txn causal, 100 sessions", "txn-100.parquet", "--expect causal", "columns"),
-    Line("txn causal, one step each", "txn-single.parquet", "--expect causal", "columns"),
-    Line("txn lists, strict, 100k", "txn-lists.parquet", "", "columns"),
-    Line("txn lists, strict, 5M", "txn-lists-5M.parquet", "", "columns"),
-    Line("txn registers, serializable, 80k", "txn-serializable.parquet", "--expect serializable", "columns"),
-    Line("txn registers, snapshot, 80k", "txn-snapshot.parquet", "--expect snapshot", "columns"),
+    Line("register, 1000 keys", "register-1000.parquet", LINEAR, "PORCUPINE"),
+    Line("register, a stale read", "register-1000-broken.parquet", LINEAR, "PORCUPINE"),
+    Line("register from EDN, no flags", "register-1000.edn", "", "PORCUPINE"),
+    Line("register, one key", "register-1.parquet", LINEAR, "columns"),
+    Line("kv with appends, 100k", "kv-100k.parquet", LINEAR, "PORCUPINE"),
+    Line("kv with appends", "kv-1M.parquet", LINEAR, "PORCUPINE"),
+    Line("compare-and-set, 100k", "cas-100k.parquet", LINEAR, "PORCUPINE"),
+    Line("compare-and-set", "cas-1M.parquet", LINEAR, "PORCUPINE"),
+    Line("queue", "queue.parquet", LINEAR, "FASTLIN"),
+    Line("stack", "stack.parquet", LINEAR, "FASTLIN"),
+    Line("causal store, 100 sessions", "causal-100.parquet", CAUSAL, "AWDIT_CC"),
+    Line("causal store, 1000 sessions", "causal-1000.parquet", CAUSAL, "columns"),
+    Line("causal store, 1000, a violation", "causal-1000-broken.parquet", CAUSAL, "columns"),
+    Line("causal check, linearizable store", "atomic-1000.parquet", CAUSAL, "columns"),
+    Line("txn read committed", "transactions-20.plume", "--expect read-committed", "AWDIT_RC"),
+    Line("txn causal, 1000 sessions", "transactions-1000.parquet", "--expect causal", "columns"),
+    Line("txn causal, 1000, one step each", "causal-1000.plume", "--expect causal", "libraries"),
+    Line("txn serializable, 8M steps", "serializable-1M.parquet", "--expect strong-session-serializable", "columns"),
+    Line("txn snapshot, 10k", "snapshot-10k.parquet", "--expect strong-session-snapshot", "VERISTRONG"),
+    Line("txn list-append, 100k", "lists-100k.edn", "--expect strict-serializable", "GO_ELLE"),
+    Line("text: JSON Lines", "register-1000.jsonl", LINEAR, PARQUET),
+    Line("text: CSV", "register-1000.csv", LINEAR, PARQUET),
+    Line("text: EDN", "register-1000.edn", LINEAR, PARQUET),
+    Line("mapped: key=value", "register-1000.pairs", f"{LINEAR} --from register-1000.pairs.toml", PARQUET),
+    Line("mapped: prose", "register-1000.sentences", f"{LINEAR} --from register-1000.sentences.toml", PARQUET),
+    Line("mapped: JSON Lines", "register-1000.nested", f"{LINEAR} --from register-1000.nested.toml", PARQUET),
     Line("clocks and channels, 10M events", "clocks.parquet", "", "columns"),
     Line("100,000 processes", "crowd.parquet", "", "columns"),
     Line("Raft, 1.18M events", "raft.parquet", "", "columns"),
@@ -90,79 +112,75 @@ LINES = (
     Line("ShiViz log", "shiviz.log", "", "orjson"),
     Line("OTLP protobuf, 1M spans", "otlp.pb", "", "protobuf"),
     Line("OTLP JSON, 1M spans", "otlp.json", "", "orjson"),
-    Line("JSON Lines, mapping", "nested.jsonl", "--from nested.toml", "orjson"),
-    Line("text with pairs, mapping", "pairs.log", "--from pairs.toml", "libraries"),
     Line("etcd server log, 100 MB", "etcd.log", "", "orjson"),
     Line("etcd write-ahead log, 64 MB", "etcd.wal", "", "libraries"),
-    Line("first run, 50k events", "raft-small.parquet", "", "libraries", fresh=True),
+    Line("first run: compare-and-set, 100k", "cas-100k.parquet", LINEAR, LATER_RUN),
+    Line("first run: register from EDN", "register-1000.edn", "", LATER_RUN),
+    Line("first run: Raft, 1.18M events", "raft.parquet", "", LATER_RUN),
     Line("small trace", SAMPLE, "", "libraries"),
     Line("--help", "", "", "click"),
-)
+)  # fmt: skip
 
 
-@dataclass(frozen=True)
-class Cost:
-    """What a process used: wall time, CPU time and peak memory."""
-
-    clock_s: float
-    processor_s: float
-    gib: float
-
-    def __str__(self) -> str:
-        return f"{self.clock_s:6.2f} s {self.processor_s:6.2f} s {self.gib:5.2f} GiB"
+def recording(name: str, folder: Path, scale: str = "") -> str:
+    """The path of a recording, which is written if it is missing."""
+    folder = folder / f"x{scale}" if scale else folder
+    if name and not (folder / name).exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        write = [sys.executable, "-m", "benchmarks.recordings", name, str(folder), scale or "1"]
+        subprocess.run(write, check=True, cwd=ROOT)
+    return str(folder / name)
 
 
-MEASURE = """
-import json, os, sys, time
-began = time.perf_counter()
-_, status, used = os.wait4(os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ), 0)
-took = time.perf_counter() - began
-print()
-print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss / 2**20]))
-"""
-"""A small intermediate process, because a child's peak memory is at least that of the process that started it."""
+def arguments(line: Line, path: str) -> list[str]:
+    """What tracekit is asked."""
+    return ["analyze", path, *shlex.split(line.options)] if line.recording else ["--help"]
 
 
-def measure(command: list[str], folder: Path, runs: int, fresh: bool = False) -> tuple[int, Cost]:
-    """Returns the exit code and the cost of the fastest run. Raises ChildProcessError if there is no verdict."""
-    # Allow cached bytecode, which an installed tool has.
-    environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
-    results: list[tuple[int, Cost]] = []
-    for _ in range(runs):
-        with tempfile.TemporaryDirectory() as cache:
-            if fresh:
-                environment["TRACEKIT_CACHE"] = cache
-            run = [sys.executable, "-S", "-c", MEASURE, *command]
-            done = subprocess.run(run, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
-        code, *cost = json.loads(done.stdout.splitlines()[-1])
-        if code not in (0, 1, 3):
-            raise ChildProcessError(f"ended with {code}")
-        results.append((code, Cost(*cost)))
-    return results[-1][0], min((cost for _, cost in results), key=lambda cost: cost.clock_s)
+def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
+    """The name of the second process, its command (empty if the peer is not set), and the exit code it must have."""
+    path, workload = recording(line.recording, folder), line.recording.partition(".")[0]
+    if before := os.environ.get("BEFORE"):
+        return "BEFORE", [*shlex.split(before), *arguments(line, path)], line.exit_code
+    if scale := os.environ.get("SCALE"):
+        return f"x{scale}", [*TRACEKIT, *arguments(line, recording(line.recording, folder, scale))], line.exit_code
+    if line.other in BASELINES:
+        return line.other, [*BASELINES[line.other], path], 0
+    if line.other in PEERS:
+        peer = shlex.split(os.environ.get(line.other, ""))
+        return line.other, peer and [*peer, recording(f"{workload}.{PEERS[line.other]}", folder)], line.exit_code
+    if line.other == PARQUET:
+        return PARQUET, [*TRACEKIT, "analyze", recording(f"{workload}.parquet", folder), *LINEAR.split()], 0
+    return line.other, [*TRACEKIT, *arguments(line, path)], line.exit_code
 
 
 def compare(line: Line, folder: Path) -> str:
     """Measures one line of the table, and formats it."""
-    recording = folder / line.recording
-    native = str(recording if recording.suffix else recording.with_suffix(".parquet"))
-    if line.recording and not Path(native).exists():
-        make = [sys.executable, "-m", "benchmarks.recordings", line.recording, str(folder)]
-        subprocess.run(make, check=True, cwd=Path(__file__).parents[1])
-    arguments = ["analyze", native, *shlex.split(line.options)] if line.recording else ["--help"]
-    runs = 4 if line.recording != SAMPLE and line.recording else 12
-    code, ours = measure([*TRACEKIT, *arguments], folder, runs, line.fresh)
-    row = f"{line.work:<32} {('holds', 'violated', '', 'unknown')[code]:<8} {ours}"
-    baseline = "BEFORE" if "BEFORE" in os.environ else line.baseline
-    peer = BASELINES.get(baseline) or shlex.split(os.environ.get(baseline, ""))
-    if not peer:
-        return f"{row}   {baseline} is not set"
-    other = str(recording.with_suffix(PEERS[baseline])) if baseline in PEERS else native
+    command = [*TRACEKIT, *arguments(line, recording(line.recording, folder))]
+    name, other, exit_code = other_command(line, folder)
+    ours: list[Cost] = []
+    theirs: list[Cost] = []
+    problem = "" if other else "is not set"
     try:
-        _, theirs = measure([*peer, *(arguments if baseline == "BEFORE" else [other])], folder, runs, line.fresh)
-    except ChildProcessError as error:  # Porcupine runs out of memory on the first line
-        return f"{row}   {baseline:<9} {error}"
-    ratios = f"{ours.clock_s / theirs.clock_s:6.2f} {ours.processor_s / theirs.processor_s:6.2f}"
-    return f"{row}   {baseline:<9} {theirs} {ratios}"
+        run(command, folder, line.exit_code)  # fills the caches
+    except ChildProcessError as error:
+        return f"{line.work:<33} tracekit {error}"
+    for _ in range(PAIRS):
+        ours.append(run(command, folder, line.exit_code, first_run=line.other == LATER_RUN))
+        try:
+            theirs += [] if problem else [run(other, folder, exit_code, line.other == LATER_RUN != name)]
+        except ChildProcessError as error:
+            problem = str(error)
+    return f"{line.work:<33} {medians(ours)}   {name:<10} {problem or f'{medians(theirs)}  {ratios(ours, theirs)}'}"
+
+
+def describe_machine() -> str:
+    """The hardware and the versions, which belong to every published figure."""
+    info = Path("/proc/cpuinfo")
+    model = re.search(r"model name\s*: (.*)", info.read_text()) if info.exists() else None
+    libraries = ", ".join(f"{name} {version(name)}" for name in ("numpy", "pyarrow", "llvmlite"))
+    processor = model[1] if model else platform.machine()
+    return f"{os.cpu_count()} cores of {processor}; Python {platform.python_version()}, {libraries}"
 
 
 def main() -> None:
@@ -171,8 +189,8 @@ def main() -> None:
         raise SystemExit(__doc__)
     folder, words = Path(sys.argv[1]).absolute(), sys.argv[2:]
     folder.mkdir(parents=True, exist_ok=True)
-    cost = "   clock processor  memory "
-    print(f"{'1M operations or events':<32} {'verdict':<8} {cost}   {'beside':<9} {cost}  ratios")
+    cost = "    wall      CPU   memory"
+    print(f"{describe_machine()}\n{'1M operations or events':<33} {cost}   {'beside':<10} {cost}  ratios")
     for line in LINES:
         if not words or any(word in line.work for word in words):
             print(compare(line, folder), flush=True)

@@ -1,6 +1,7 @@
-"""The deterministic recordings for the benchmarks. They are written without tracekit, as a third party would.
+"""Writes the recordings of the benchmarks: ``python -m benchmarks.recordings NAME FOLDER [SCALE]``.
 
-A peer that cannot read Parquet gets the same run in its own format: ``.csv``, ``.fastlin`` or ``.awdit``.
+They are seeded, and written as a third party would write them. A name is one of `RECORDINGS`, or a workload and a
+format, such as ``register-1000.edn``. SCALE multiplies the size.
 """
 
 from __future__ import annotations
@@ -11,8 +12,6 @@ import struct
 import subprocess
 import sys
 import zlib
-from bisect import bisect_right
-from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
@@ -23,139 +22,13 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from benchmarks import etcd
-from benchmarks.transactions import Workload
-
-Effect = Callable[[int, float], tuple[str, int, Any, Any]]
-"""Applies a call, given its number and a random draw. Returns its function, key, argument and result."""
-
-
-def registers(keys: int) -> Effect:
-    """Reads and writes of distinct values."""
-    state: dict[int, int] = {}
-
-    def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
-        key = int(chance * 1e9) % keys
-        if chance < 0.5:
-            return "read", key, None, state.get(key)
-        state[key] = i
-        return "write", key, i, None
-
-    return effect
-
-
-def cas_registers(keys: int) -> Effect:
-    """Reads, writes and compare-and-set over five values. A compare-and-set fails if the old value differs."""
-    state: dict[int, int] = {}
-
-    def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
-        key, value = int(chance * 1e9) % keys, i % 5
-        if chance < 0.34:
-            return "read", key, None, state.get(key)
-        if chance < 0.67:
-            state[key] = value
-            return "write", key, value, None
-        done = state.get(key) == i // 5 % 5
-        if done:
-            state[key] = value
-        return "cas", key, [i // 5 % 5, value], done
-
-    return effect
-
-
-def container(adds: str, takes: str) -> Effect:
-    """A queue or a stack of distinct values."""
-    members: deque[int] = deque()
-
-    def effect(i: int, chance: float) -> tuple[str, int, Any, Any]:
-        if chance < 0.5:
-            members.append(i)
-            return adds, 0, i, None
-        if not members:
-            return takes, 0, None, None
-        return takes, 0, None, members.popleft() if adds == "enq" else members.pop()
-
-    return effect
-
-
-def calls(path: Path, n: int, clients: int, effect: Effect, stale: bool = False) -> None:
-    """Writes a linearizable history. With `stale`, one read near the end returns an old value."""
-    draw = np.random.default_rng(1)
-    times = np.cumsum(draw.integers(1, 1000, (2 * -(-n // clients), clients)), axis=0) * 64 + np.arange(clients)
-    start, end = times[0::2].ravel()[:n], times[1::2].ravel()[:n]
-    done: list[tuple[str, int, Any, Any]] = [("", 0, None, None)] * n
-    chances = draw.random(n).tolist()
-    for i in np.argsort(start + draw.random(n) * (end - start)).tolist():
-        done[i] = effect(i, chances[i])
-    f, key, arguments, results = (list(column) for column in zip(*done, strict=True))
-    if stale:
-        late = next(i for i in range(int(0.95 * n), n) if f[i] == "read")
-        before = [i for i in range(late) if f[i] == "write" and key[i] == key[late] and end[i] < start[late]]
-        results[late] = before[len(before) // 2]
-    write_calls(path.with_suffix(".parquet"), (np.arange(n) % clients, start, end), f, key, arguments, results)
-    with path.with_suffix(".csv").open("w") as file:
-        for row in zip(range(n), f, key, arguments, results, start.tolist(), end.tolist(), strict=True):
-            file.write(f"{row[0] % clients},{','.join('' if v is None else str(v) for v in row[1:])}\n")
-    with path.with_suffix(".fastlin").open("w") as file:
-        file.write(f"# {'queue' if 'enq' in f else 'stack'}\n")
-        for name, argument, result, a, b in zip(f, arguments, results, start.tolist(), end.tolist(), strict=True):
-            value = argument if argument is not None else -1 if result is None else result
-            file.write(f"{name} {value} {a} {b}\n")
-
-
-def write_calls(path: Path, when: tuple[Any, Any, Any], f: Any, key: Any, arguments: Any, results: Any) -> None:
-    """Writes invocations and completions in time order."""
-    client, start, end = when
-    names = {"enq": "enqueue", "deq": "dequeue"}
-    kinds = ["fail" if name == "cas" and not result else "ok" for name, result in zip(f, results, strict=True)]
-    completed = [results[i] if arguments[i] is None else arguments[i] for i in range(len(f))]
-    if "cas" in f:
-        arguments, completed = (
-            [None if v is None else json.dumps(v) for v in values] for values in (arguments, completed)
-        )
-    shared = {
-        "process": pa.array([f"c{c}" for c in client.tolist()]).dictionary_encode(),
-        "f": pa.array([names.get(name, name) for name in f]).dictionary_encode(),
-        "key": pa.array(key),
-        "op": pa.array(np.arange(len(f))),
-    }
-    value = pa.string() if "cas" in f else pa.int64()
-    begun = {
-        "kind": pa.array(["invoke"] * len(f)),
-        "value": pa.array(arguments, value),
-        "true_time_ns": pa.array(start),
-    }
-    ended = {"kind": pa.array(kinds), "value": pa.array(completed, value), "true_time_ns": pa.array(end)}
-    table = pa.concat_tables([pa.table(shared | begun), pa.table(shared | ended)])
-    write(path, table.take(np.argsort(np.concatenate([start, end]), kind="stable")))
+from benchmarks.workloads import WORKLOADS
 
 
 def write(path: Path, table: pa.Table, processes: list[str] | None = None) -> None:
     """Writes a table as a complete trace."""
     metadata = {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.processes": json.dumps(processes or [])}
     pq.write_table(table.replace_schema_metadata(metadata), path, compression="zstd", row_group_size=1 << 20)
-
-
-def causal(path: Path, n: int, sessions: int) -> None:
-    """A store with one replica per session. Each applies all writes in one order with a lag, and its own at once."""
-    draw = np.random.default_rng(1)
-    lag = np.sort(draw.integers(0, 50, sessions)).tolist()
-    session, key = draw.integers(0, sessions, n).tolist(), draw.integers(0, 1000, n).tolist()
-    writes: dict[int, list[int]] = defaultdict(lambda: [-1])
-    own: dict[tuple[int, int], int] = {}
-    f, value = ["write" if chance < 0.5 else "read" for chance in draw.random(n).tolist()], list(range(n))
-    for i, (s, k) in enumerate(zip(session, key, strict=True)):
-        if f[i] == "write":
-            writes[k].append(i)
-            own[s, k] = i
-        else:
-            value[i] = max(own.get((s, k), -1), writes[k][bisect_right(writes[k], i - lag[s]) - 1])
-    arguments = [v if name == "write" else None for name, v in zip(f, value, strict=True)]
-    when = np.array(session), 2 * np.arange(n), 2 * np.arange(n) + 1
-    write_calls(path.with_suffix(".parquet"), when, f, key, arguments, [None if v < 0 else v for v in value])
-    lines: list[list[str]] = [[] for _ in range(sessions)]
-    for s, name, k, v in zip(session, f, key, value, strict=True):
-        lines[s].append(f"{name[0]} {k} {v + 1}\n")  # 0 is a key's initial value
-    path.with_suffix(".awdit").write_text("=====\n".join("-----\n".join(transactions) for transactions in lines))
 
 
 def crowd(path: Path, n: int, processes: int) -> None:
@@ -222,17 +95,16 @@ def clocks(path: Path, n: int, processes: int) -> None:
     write(path, pa.table(columns), names)
 
 
-def simulated(path: Path, operations: int) -> None:
-    """A simulated Raft run with faults."""
-    run = ["simulate", "raft", "--seed", "7", "--operations", str(operations), "-o", str(path)]
+def simulated(path: Path, n: int) -> None:
+    """A simulated Raft run of n operations, with faults."""
+    run = ["simulate", "raft", "--seed", "7", "--operations", str(n), "-o", str(path)]
     subprocess.run([sys.executable, "-m", "tracekit", *run], check=True, stdout=subprocess.DEVNULL)
 
 
-def lines(path: Path, n: int, make: Callable[[int], Iterator[str]], mapping: str = "") -> None:
-    """Writes a text log, and the mapping that reads it."""
+def lines(path: Path, n: int, make: Callable[[int], Iterator[str]]) -> None:
+    """Writes a text log."""
     with path.open("w") as file:
         file.writelines(make(n))
-    path.with_suffix(".toml").write_text(mapping)
 
 
 def shiviz(n: int) -> Iterator[str]:
@@ -245,45 +117,6 @@ def shiviz(n: int) -> Iterator[str]:
         now[host][host] += 1
         clock = json.dumps({f"node{k}": count for k, count in enumerate(now[host]) if count})
         yield f"event {i} of kind {i % 7}\nnode{host} {clock}\n"
-
-
-def nested(n: int) -> Iterator[str]:
-    """JSON Lines, as a Raft library records them."""
-    for i in range(n):
-        row: dict[str, Any] = {"nid": i % 5, "seq": i, "name": ("send", "recv", "state")[i % 3], "term": i // 1000}
-        row |= {"msg": {"to": (i + 1) % 5, "term": i // 1000}} if i % 3 < 2 else {"ents": [{"i": i, "t": i // 1000}]}
-        yield json.dumps(row) + "\n"
-
-
-NESTED = """[event]
-process = "nid"
-index = "seq"
-kind = { column = "name", values = { send = "send", recv = "receive" }, default = "internal" }
-peer = "msg.to"
-"raft.term" = "term"
-"raft.message_term" = "msg.term"
-"raft.entry_terms" = { column = "ents[].t", optional = true }
-"""
-
-
-def pairs(n: int) -> Iterator[str]:
-    """Text lines with key=value pairs."""
-    for i in range(n):
-        time = f"{i // 60000:02}:{i // 1000 % 60:02}.{i % 1000:03}"
-        yield f"2026-01-01T00:{time}Z INFO replica: node=n{i % 5} seq={i} term={i // 1000} state=follower\n"
-
-
-PAIRS = """[text]
-pattern = '^(?<time>\\S+) INFO replica: (?<pairs>.*)$'
-
-[event]
-process = "node"
-seq = "seq"
-kind = { constant = "internal" }
-time_ns = { column = "time", unit = "iso" }
-"raft.term" = "term"
-"raft.role" = "state"
-"""
 
 
 def zookeeper(folder: Path, n: int) -> None:
@@ -334,39 +167,33 @@ def otlp_protobuf(path: Path, n: int) -> None:
 
 MILLION = 1_000_000
 
-RECORDINGS: dict[str, Callable[[Path], None]] = {
-    "register-1": partial(calls, n=MILLION, clients=10, effect=registers(1)),
-    "register-1-stale": partial(calls, n=MILLION, clients=10, effect=registers(1), stale=True),
-    "register-10": partial(calls, n=MILLION, clients=10, effect=registers(10)),
-    "register-1000": partial(calls, n=MILLION, clients=10, effect=registers(1000)),
-    "register-1000-stale": partial(calls, n=MILLION, clients=10, effect=registers(1000), stale=True),
-    "cas": partial(calls, n=MILLION // 10, clients=10, effect=cas_registers(10)),
-    "queue": partial(calls, n=MILLION, clients=10, effect=container("enq", "deq")),
-    "stack": partial(calls, n=MILLION, clients=10, effect=container("push", "pop")),
-    "causal-10": partial(causal, n=MILLION, sessions=10),
-    "causal-100": partial(causal, n=MILLION, sessions=100),
-    "causal-1000": partial(causal, n=MILLION, sessions=1000),
-    "crowd.parquet": partial(crowd, n=MILLION, processes=100_000),
-    "clocks.parquet": partial(clocks, n=10 * MILLION, processes=10),
-    "raft.parquet": partial(simulated, operations=42_700),
-    "raft-small.parquet": partial(simulated, operations=1_850),
-    "zookeeper.data": partial(zookeeper, n=MILLION),
-    "raft-tiny.parquet": partial(simulated, operations=370),
-    "txn-10.parquet": Workload(125_000),
-    "txn-100.parquet": Workload(125_000, sessions=100),
-    "txn-single.parquet": Workload(1_000_000, steps=1),
-    "txn-lists.parquet": Workload(25_000, steps=4, keys=100, lists=True, timed=True),
-    "txn-lists-5M.parquet": Workload(1_250_000, steps=4, keys=100, lists=True, timed=True),
-    "txn-serializable.parquet": Workload(10_000, sessions=20),
-    "txn-snapshot.parquet": Workload(10_000, sessions=20, snapshots=True),
-    "shiviz.log": partial(lines, n=MILLION, make=shiviz),
-    "otlp.json": partial(lines, n=MILLION, make=otlp),
-    "otlp.pb": partial(otlp_protobuf, n=MILLION),
-    "nested.jsonl": partial(lines, n=MILLION, make=nested, mapping=NESTED),
-    "etcd.log": partial(etcd.server_log, size=100 * MILLION),
-    "etcd.wal": partial(etcd.write_ahead_log, size=64 * MILLION),
-    "pairs.log": partial(lines, n=MILLION, make=pairs, mapping=PAIRS),
+RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
+    "crowd.parquet": (partial(crowd, processes=100_000), MILLION),
+    "clocks.parquet": (partial(clocks, processes=10), 10 * MILLION),
+    "raft.parquet": (simulated, 42_700),
+    "raft-small.parquet": (simulated, 1_850),
+    "raft-tiny.parquet": (simulated, 370),
+    "zookeeper.data": (zookeeper, MILLION),
+    "shiviz.log": (partial(lines, make=shiviz), MILLION),
+    "otlp.json": (partial(lines, make=otlp), MILLION),
+    "otlp.pb": (otlp_protobuf, MILLION),
+    "etcd.log": (etcd.server_log, 100 * MILLION),
+    "etcd.wal": (etcd.write_ahead_log, 64 * MILLION),
 }
+"""For each file, the function that writes it and the usual size."""
+
+
+def record(name: str, folder: Path, scale: float = 1) -> Path:
+    """Writes a recording and returns its path."""
+    if name in RECORDINGS:
+        make, size = RECORDINGS[name]
+        make(folder / name, round(size * scale))
+    else:
+        workload, _, format = name.partition(".")
+        simulate, size = WORKLOADS[workload]
+        getattr(simulate(round(size * scale)), format)(folder / name)
+    return folder / name
+
 
 if __name__ == "__main__":
-    RECORDINGS[sys.argv[1]](Path(sys.argv[2]) / sys.argv[1])
+    record(sys.argv[1], Path(sys.argv[2]), *map(float, sys.argv[3:]))

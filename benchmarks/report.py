@@ -17,7 +17,7 @@ from typing import Any
 
 from playwright.sync_api import sync_playwright
 
-from benchmarks.recordings import RECORDINGS
+from benchmarks.recordings import record
 from tests.report.browser import NAMES
 from tracekit.analysis import analyze
 from tracekit.execution import Execution
@@ -102,7 +102,7 @@ def main() -> None:
     for name in () if traces else LIMITS:
         traces.append(folder / name)
         if not traces[-1].exists():
-            RECORDINGS[name](traces[-1])
+            record(name, traces[-1].parent)
     print(SHIVIZ)
     path = next(filter(None, map(shutil.which, NAMES)))
     with sync_playwright() as driver:

@@ -1,60 +1,68 @@
 """The recordings of ``python -m benchmarks``, made small: they are what the table says, for tracekit and its peers."""
 
-from __future__ import annotations
-
-from pathlib import Path
+import shlex
 
 import pytest
 
-from benchmarks import recordings
-from benchmarks.__main__ import ONE, Line, compare
+from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
+from benchmarks.recordings import RECORDINGS, record
+from benchmarks.workloads import WORKLOADS
 from tracekit.analysis import analyze
-from tracekit.execution import Options
-from tracekit.results import Verdict
+from tracekit.cli.main import main
+from tracekit.inputs.reading import read_trace
 
-LINEARIZABLE = "consistency.linearizable"
-
-
-@pytest.mark.parametrize(("effect", "model"), [
-    (recordings.registers(3), "register"), (recordings.cas_registers(3), "cas-register"),
-    (recordings.container("enq", "deq"), "queue"), (recordings.container("push", "pop"), "stack"),
-])  # fmt: skip
-def test_calls_are_linearizable(tmp_path: Path, effect: recordings.Effect, model: str) -> None:
-    recordings.calls(tmp_path / "run", 1000, 10, effect)
-    assert analyze(tmp_path / "run.parquet", check=LINEARIZABLE, options=Options(model=model))
-    if model in ("queue", "stack"):
-        assert analyze(tmp_path / "run.fastlin", check=LINEARIZABLE)
+SMALL = 2000
 
 
-def test_a_stale_read_is_none(tmp_path: Path) -> None:
-    recordings.calls(tmp_path / "run", 1000, 10, recordings.registers(3), stale=True)
-    result = analyze(tmp_path / "run.parquet", check=LINEARIZABLE, options=Options(model="register"))
-    assert result.verdict is Verdict.VIOLATED
-
-
-def test_stores_and_clocks_are_right(tmp_path: Path) -> None:
-    recordings.causal(tmp_path / "run", 1000, 5)
-    assert analyze(tmp_path / "run.parquet", check="consistency.causal-convergence")
-    assert (tmp_path / "run.awdit").read_text().count("=====") == 4
-    recordings.crowd(tmp_path / "crowd.parquet", 1000, 200)
-    assert analyze(tmp_path / "crowd.parquet")
-
-
-@pytest.mark.parametrize("name", ["nested.jsonl", "pairs.log", "shiviz.log"])
-def test_logs_are_read(tmp_path: Path, name: str) -> None:
-    make = recordings.RECORDINGS[name]
-    make.func(tmp_path / name, 1000, **{key: value for key, value in make.keywords.items() if key != "n"})  # type: ignore[attr-defined]
-    from tracekit.inputs.reading import read_trace
-
-    trace = read_trace(tmp_path / name, None if name == "shiviz.log" else str((tmp_path / name).with_suffix(".toml")))
-    assert len(trace) == 1000 and not trace.set_aside.count
+def small(name, folder, size=SMALL):
+    usual = (RECORDINGS.get(name) or WORKLOADS[name.partition(".")[0]])[1]
+    return record(name, folder, size / usual)
 
 
 @pytest.mark.parametrize(
-    ("peer", "told"), [("cat", "GiB"), ("sh -c 'kill -9 $$'", "ended with -9"), ("", "is not set")]
+    "line", [line for line in LINES if line.recording not in ("", SAMPLE)], ids=lambda line: line.work
 )
-def test_a_line_beside_a_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, peer: str, told: str) -> None:
-    recordings.calls(tmp_path / "run", 100, 2, recordings.registers(3))
+def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5}.get(line.recording, SMALL)
+    path = small(line.recording, tmp_path, 60_000 if line.exit_code else size)
+    with pytest.raises(SystemExit) as ended:
+        main(["analyze", str(path), *shlex.split(line.options)])
+    assert ended.value.code == line.exit_code
+
+
+@pytest.mark.parametrize("format", ["edn", "jsonl", "csv", "pairs", "sentences", "nested"])
+def test_every_format_holds_the_same_violation(format, tmp_path):
+    path = small(f"register-1000-broken.{format}", tmp_path, 30_000)
+    mapping = path.with_name(f"{path.name}.toml")
+    trace = read_trace(path, str(mapping) if mapping.exists() else None)
+    assert len(trace) == 60_000 and not trace.set_aside.count
+    assert analyze(trace, check="consistency.linearizable").exit_code == 1
+
+
+@pytest.mark.parametrize(("name", "asked"), [
+    ("queue.fastlin", {"check": "consistency.linearizable"}), ("stack.fastlin", {"check": "consistency.linearizable"}),
+    ("snapshot-10k.bincode", {"expect": "strong-session-snapshot"}),
+])  # fmt: skip
+def test_peers_get_valid_histories(name, asked, tmp_path):
+    assert analyze(small(name, tmp_path), **asked)
+
+
+def test_the_causal_store_has_overlapping_calls_and_is_not_linearizable(tmp_path):
+    history = WORKLOADS["causal-100"][0](20_000)
+    assert (history.schedule.start[1:] < history.schedule.end[:-1]).mean() > 0.9
+    history.parquet(tmp_path / "run.parquet")
+    assert analyze(tmp_path / "run.parquet", check="consistency.linearizable").exit_code == 1
+
+
+@pytest.mark.parametrize(
+    ("peer", "shown"),
+    [("true", " MB "), ("false", "ended with 1 instead of 0"), ("sh -c 'kill -9 $$'", "with -9"), ("", "is not set")],
+)
+def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
+    for format in ("parquet", "porcupine"):
+        small(f"register-1.{format}", tmp_path, 100)
     monkeypatch.setenv("PORCUPINE", peer)
-    ours, theirs = compare(Line("registers", "run", ONE, "PORCUPINE"), tmp_path).split("PORCUPINE")
-    assert "holds" in ours and told in theirs
+    monkeypatch.setattr("benchmarks.__main__.PAIRS", 1)
+    ours, theirs = compare(Line("registers", "register-1.parquet", LINEAR, "PORCUPINE"), tmp_path).split("PORCUPINE")
+    assert " MB" in ours and shown in theirs

@@ -18,6 +18,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from benchmarks import recordings
+from benchmarks.workloads.objects import registers
+from benchmarks.workloads.schedule import Schedule
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
 from tracekit.consistency.causal.order import chains_of
 from tracekit.order.skew import UNDECLARED, Skew
@@ -61,7 +63,9 @@ class TestManyProcesses:
         assert Execution(builder.build()).messages.send_of.tolist() == [-1, 0]
 
     def test_sessions_times_events_beyond_32_bits_keep_their_order(self, tmp_path: Path) -> None:
-        recordings.causal(tmp_path / "run", 40_000, 30_000)
+        history, ticks = registers(40_000, keys=1000), 2 * np.arange(40_000)
+        schedule = Schedule(np.random.default_rng(1).integers(0, 30_000, 40_000), ticks, ticks + 1)
+        replace(history, schedule=schedule).parquet(tmp_path / "run.parquet")
         chains = chains_of(Execution(read_trace(tmp_path / "run.parquet")))
         assert (np.diff(chains.operation[chains.as_recorded]) > 0).all()
 

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from benchmarks.recordings import calls, cas_registers
+from benchmarks.workloads.objects import compare_and_set
 from tests.consistency.histories import by_definition, cells_of_ops, empty, histories, trace_of
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
@@ -145,6 +145,6 @@ def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every
 
 
 def test_a_hundred_clients_of_one_register_are_decided(tmp_path: Path) -> None:
-    calls(tmp_path / "run", 3000, 100, cas_registers(1))
+    compare_and_set(3000, keys=1, clients=100).parquet(tmp_path / "run.parquet")
     found = judge(read_trace(tmp_path / "run.parquet"), "cas-register", budget_s=10)
     assert found.verdict is Verdict.HOLDS and found.facts["configurations"] < 10_000

@@ -1,0 +1,62 @@
+"""Times whole processes, in pairs."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from statistics import median
+from typing import NamedTuple
+
+LAUNCHER = """
+import json, os, sys, time
+began = time.perf_counter()
+_, status, used = os.wait4(os.posix_spawnp(sys.argv[1], sys.argv[1:], os.environ), 0)
+took = time.perf_counter() - began
+print()
+print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024 / 1e6]))
+"""
+"""A small intermediate process, because a child's peak memory is at least that of the process that started it."""
+
+
+class Cost(NamedTuple):
+    """What a process used: wall time, CPU time and peak memory."""
+
+    wall_s: float
+    cpu_s: float
+    megabytes: float
+
+    def __str__(self) -> str:
+        return f"{self.wall_s:6.2f} s {self.cpu_s:6.2f} s {self.megabytes:5.0f} MB"
+
+
+def run(command: Sequence[str], folder: Path, exit_code: int, first_run: bool = False) -> Cost:
+    """Runs a command once. Raises ChildProcessError if it ends with another code, since a wrong verdict has no time.
+
+    first_run: start with an empty cache of compiled kernels.
+    """
+    # Allow cached bytecode, which an installed tool has.
+    environment = {name: value for name, value in os.environ.items() if name != "PYTHONDONTWRITEBYTECODE"}
+    with tempfile.TemporaryDirectory() as cache:
+        environment |= {"TRACEKIT_CACHE": cache} if first_run else {}
+        launch = [sys.executable, "-S", "-c", LAUNCHER, *command]
+        done = subprocess.run(launch, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder)
+    code, *cost = json.loads(done.stdout.splitlines()[-1])
+    if code != exit_code:
+        raise ChildProcessError(f"ended with {code} instead of {exit_code}")
+    return Cost(*cost)
+
+
+def medians(costs: Sequence[Cost]) -> Cost:
+    """The median of each figure."""
+    return Cost(*map(median, zip(*costs, strict=True)))
+
+
+def ratios(ours: Sequence[Cost], theirs: Sequence[Cost]) -> str:
+    """The median ratio of wall time, CPU time and memory over the pairs, which a machine's drift does not distort."""
+    pairs = [Cost(*(a / b for a, b in zip(*pair, strict=True))) for pair in zip(ours, theirs, strict=True)]
+    return " ".join(f"{ratio:5.2f}" for ratio in medians(pairs))
