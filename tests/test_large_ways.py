@@ -1,5 +1,6 @@
 """What is done for speed changes no result. The samples are small, so here they are sent the ways of large traces."""
 
+import os
 from pathlib import Path
 from typing import Any
 
@@ -7,6 +8,7 @@ import pytest
 
 from tracekit import analysis, request
 from tracekit.base import arrays as sets
+from tracekit.base import threads
 from tracekit.registry import check_names, checks
 from tracekit.trace import parquet
 
@@ -22,6 +24,8 @@ def test_all_checks_imported_keys_packed_batches_read_ahead(path: Path, monkeypa
     usual = findings(path)
     monkeypatch.setattr(request, "checks_about", lambda topics: checks())
     monkeypatch.setattr(sets, "MANY", 1)
+    monkeypatch.setattr(threads, "MIN_SLICE", 7)
+    monkeypatch.setattr(os, "cpu_count", lambda: 3)
     monkeypatch.setattr(parquet, "BATCH", 61)
     assert findings(path) == usual
 

@@ -13,6 +13,9 @@ from typing import Generic, TypeVar
 T = TypeVar("T")
 R = TypeVar("R")
 
+MIN_SLICE = 200_000
+"""Fewer rows than this are not worth a thread."""
+
 
 class Task(Generic[R]):
     """A call in a daemon thread. Unlike with `concurrent.futures`, the process can exit without waiting for it."""
@@ -59,7 +62,7 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
     """Applies the function to each item, on all processors."""
     if len(items) < 2:
         return list(map(function, items))
-    processors = threading.Semaphore(min(os.cpu_count() or 1, 8))
+    processors = threading.Semaphore(_processors())
 
     def work(item: T) -> R:
         try:
@@ -69,3 +72,13 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
 
     tasks = [Task(partial(work, item)) for item in items if processors.acquire()]
     return [task.result() for task in tasks]
+
+
+def slices(length: int) -> list[slice]:
+    """Divides rows among the processors, for `parallel_map`. No result may depend on where they are divided."""
+    parts = max(1, min(_processors(), length // MIN_SLICE))
+    return [slice(length * part // parts, length * (part + 1) // parts) for part in range(parts)]
+
+
+def _processors() -> int:
+    return min(os.cpu_count() or 1, 8)

@@ -303,7 +303,6 @@ def fifo(c: Channels) -> Finding:
     sent = index[receipts.send]
     kernels("channels", work=len(receipts)).overtaken(channel, sent, last, before)
     late = np.flatnonzero(before >= 0)
-    late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
     facts = {
         "received in their channel's order": len(receipts) - len(late),
         "overtaken": len(late),
@@ -312,9 +311,11 @@ def fifo(c: Channels) -> Finding:
         "left out, sent several times": len(c.messages.uncertain),
     }
     remark = f"{count(len(late), 'message')} overtaken" if len(late) else ""
-    if _fifo_declared(c.execution):
-        facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
-        remark += f"{', ' if remark else ''}{lost:,} lost, since later ones arrived" if lost else ""
+    if not _fifo_declared(c.execution):
+        return Finding(len(receipts), facts=facts, remark=remark)
+    facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
+    remark += f"{', ' if remark else ''}{lost:,} lost, since later ones arrived" if lost else ""
+    late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
 
     def describe(i: int) -> Violation:
         return _overtaken(c, receipts[late[i]], receipts[before[late[i]]])

@@ -73,6 +73,8 @@ class Delays(Channels):
     @cached_property
     def arrivals(self) -> Arrivals:
         """The messages that have a reading at both ends."""
+        if not self.timed.any():
+            return Arrivals(*np.empty((4, 0), np.int64))
         arrivals = self.first_receipts()
         arrivals = arrivals[self.timed[arrivals.at] & self.timed[arrivals.send]]
         arrivals = arrivals[order_by(self.time[arrivals.send])]
@@ -226,11 +228,11 @@ def hints(d: Delays) -> list[str]:
 def _equivocations(d: Delays) -> Iterator[str]:
     """Describes events that reuse a message id or a sequence number of their process with different contents."""
     trace, messages, program = d.trace, d.messages, d.execution.program_order
-    times = np.bincount(messages.identity[messages.sends], minlength=1)
-    sends = messages.sends[times[messages.identity[messages.sends]] > 1]
+    message_columns = [column for name, column in trace.columns.items() if is_content(name)]
+    sends = messages.sends[: None if message_columns else 0]
+    sends = sends[np.bincount(messages.identity[sends], minlength=1)[messages.identity[sends]] > 1]
     sends = sends[order_by(trace.process[sends], messages.identity[sends], sends)]
     rows = program.rows[: 0 if program.counted else None]
-    message_columns = [column for name, column in trace.columns.items() if is_content(name)]
     named = {"name", "f", "key", "value", "message", "peer"}
     event_columns = [column for name, column in trace.columns.items() if "." in name or name in named]
     for what, events, number, contents in (

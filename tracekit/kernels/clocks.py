@@ -87,8 +87,8 @@ def timed(
 @kernel
 def ticks(
     kind: Int8, clock: Int64, present: Bool, before: Int64, missed: Int64, restarted: Bool, send_of: Int64,
-    tick: int, counts_out: Int64,
-) -> None:  # fmt: skip
+    start: int, end: int, tick: int, counts_out: Int64,
+) -> int:  # fmt: skip
     """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by `class_of`.
 
     An advance does not count if it spans a gap or a restart, or belongs to a receive that had to pass its send or whose
@@ -97,8 +97,9 @@ def ticks(
     clock: shape (n,): the timestamp, or a vector's own component.
     tick: the largest step that one event can make.
     send_of: empty if messages do not affect the clock.
+    Returns the size of the advances that were counted among the rows from `start` to `end`.
     """
-    for row in range(len(kind)):
+    for row in range(start, end):
         earlier = before[row]
         if earlier < 0:
             continue
@@ -116,6 +117,7 @@ def ticks(
                 tick = step
                 counts_out[:, 1] = 0
             counts_out[class_of(kind[row]), 1] += 1
+    return tick
 
 
 @kernel
@@ -127,10 +129,10 @@ def class_of(kind: int) -> int:
 @kernel
 def lamport_errors(
     kind: Int8, must: Bool, clock: Int64, present: Bool, before: Int64, restarted: Bool, send_of: Int64,
-    found_out: Int64,
+    start: int, end: int, found_out: Int8,
 ) -> None:  # fmt: skip
     """Finds the error of each Lamport timestamp. must: for each kind, whether such an event must advance the clock."""
-    for row in range(len(kind)):
+    for row in range(start, end):
         if not present[row]:
             continue
         earlier, send = before[row], send_of[row]
@@ -202,9 +204,10 @@ def vector_errors(
     process: Int32,
     offsets: Int64,
     clock: Int64,
-    state: Int64,
+    state: Int8,
+    missed: Int64,
     send_of: Int64,
-    components: int,
+    mine: Bool,
     found_out: Int64,
 ) -> None:
     """Finds the error in each event's vector timestamp, and the component that has it.
@@ -212,15 +215,16 @@ def vector_errors(
     A vector must be the maximum of the previous event's and the send's, plus one in its own component (Fidge 1988,
     Mattern 1989). Only those two are compared, so an error is reported where it arises and not again downstream.
 
-    rows: all rows in program order; empty to use file order. state: the bits above, for each row.
+    rows: all rows in program order; empty to use file order. state: the bits above, for each row, without MISSED.
+    mine: shape (components,): the processes to judge. Each is independent of the others.
     """
-    last, largest = np.full(components, -1, np.int64), np.zeros(components, np.int64)
+    last, largest = np.full(len(mine), -1, np.int64), np.zeros(len(mine), np.int64)
     for i in range(len(process)):
         row = rows[i] if len(rows) else i
-        bits = state[row]
-        if bits == 0:
-            continue
         own = process[row]
+        if state[row] == 0 or not mine[own]:
+            continue
+        bits = int(state[row]) + MISSED * missed[row]
         before, send = last[own], send_of[row]
         if send >= 0 and state[send] == 0:
             send = -1
@@ -251,8 +255,8 @@ def vector_errors(
             if error != FINE:
                 found_out[row] = error + CODES * c
                 break
-        mine = max(entry(row, own, offsets, clock), entry(send, own, offsets, clock))
-        largest[own] = max(largest[own], mine) if before >= 0 else mine
+        known = max(entry(row, own, offsets, clock), entry(send, own, offsets, clock))
+        largest[own] = max(largest[own], known) if before >= 0 else known
         last[own] = row
 
 

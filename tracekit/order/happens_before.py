@@ -14,7 +14,6 @@ event that learned of other processes' events, and it may have several senders.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -78,8 +77,6 @@ class HappensBefore:
     receives: int64, shape (r,): the rows of the receives that have a sender, sorted by process and program order.
     starts: int64, shape (processes + 1,): where each process begins in `receives`.
     last_receive: int32, shape (n,): for each event, the index of its process's last receive at or before it, or -1.
-    clocks: int32, shape (r,): the receives' Lamport timestamps; 0 if a cycle makes one undefined.
-    ordered: int64, shape (processes,): each process's first receive that a cycle keeps from being ordered.
     recovered: what the recorded vector clocks say, if the order comes from them.
     """
 
@@ -89,8 +86,6 @@ class HappensBefore:
     receives: Rows
     starts: Rows
     last_receive: NDArray[np.int32]
-    clocks: NDArray[np.int32]
-    ordered: NDArray[np.int64]
     recovered: Recovered | None = None
 
     def __repr__(self) -> str:
@@ -104,14 +99,26 @@ class HappensBefore:
         """
         if trace.components and trace.lists("vclock") is not None and not messages.identified:
             recovered = recover(trace, program)
-            return cls(
-                trace, program, messages, recovered.joins, recovered.starts, recovered.last_join,
-                recovered.vectors[:, -1], recovered.starts[1:], recovered,
-            )  # fmt: skip
+            return cls(trace, program, messages, recovered.joins, recovered.starts, recovered.last_join, recovered)
         starts, receives, last_receive = program.last_of(trace.process, messages.send_of >= 0)
-        ordered = np.zeros(len(trace.processes), np.int64)
-        order = cls(trace, program, messages, receives, starts, last_receive, np.empty(0, np.int32), ordered)
-        return replace(order, clocks=order._components(np.empty(0, np.int64))[:, 0])
+        return cls(trace, program, messages, receives, starts, last_receive)
+
+    @cached_property
+    def clocks(self) -> NDArray[np.int32]:
+        """Shape (r,): the receives' Lamport timestamps; 0 if a cycle makes one undefined. O(r)."""
+        if self.recovered is not None or "vectors" in vars(self):
+            return self.vectors[:, -1]
+        return self._components(np.empty(0, np.int64))[:, 0]
+
+    @cached_property
+    def ordered(self) -> NDArray[np.int64]:
+        """Shape (processes,): each process's first receive that a cycle keeps from being ordered."""
+        # If every edge points down the file, there is no cycle.
+        if self.recovered is not None or (self.program.in_file_order and self.messages.sent_above):
+            return self.starts[1:]
+        unordered = np.append(np.flatnonzero(self.clocks == 0), len(self.receives))
+        first: Rows = np.minimum(unordered[np.searchsorted(unordered, self.starts[:-1])], self.starts[1:])
+        return first
 
     def _components(self, processes: Rows) -> NDArray[np.int32]:
         """Shape (r, k + 1): each receive's vector for k processes, followed by its Lamport timestamp. O(r k)."""
@@ -120,7 +127,7 @@ class HappensBefore:
         vectors = np.zeros((len(self.receives), len(processes) + 1), np.int32)
         kernels("order", work=vectors.size).vector_rows(
             self.receives, self.messages.send_of[self.receives], self.starts, self.trace.process, self.program.index,
-            self.last_receive, column, vectors, self.ordered,
+            self.last_receive, column, vectors, np.empty(len(column), np.int64),
         )  # fmt: skip
         return vectors
 
@@ -269,7 +276,7 @@ class HappensBefore:
         rows = np.asarray(rows, np.int64)
         fault = self.trace.kind[rows] == Kind.FAULT
         receive = self.last_receive[rows]
-        if not len(self.receives):
+        if not len(self.receives) or not rows.size:
             return np.where(fault, 0, self.program.index[rows] + 1)
         at = np.maximum(receive, 0)
         base = self.clocks[at].astype(np.int64)

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import factorize, isin, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.threads import parallel_map, slices
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
@@ -69,6 +70,12 @@ class Messages:
         return np.flatnonzero((self.trace.kind == Kind.SEND) & (self.identity >= 0))
 
     @cached_property
+    def sent_above(self) -> bool:
+        """Whether the file lists every matched send before its receives."""
+        rows = self.receives if self.origin is Origin.DECLARED else np.flatnonzero(self.send_of >= 0)
+        return bool((self.send_of[rows] < rows).all())
+
+    @cached_property
     def nameless(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
         """The rows of the sends, and of the receives, that have no message id."""
         return self._without_id(Kind.SEND, len(self.sends)), self._without_id(Kind.RECEIVE, len(self.receives))
@@ -87,9 +94,8 @@ class Messages:
     @cached_property
     def undelivered(self) -> NDArray[np.int64]:
         """The rows of sends without a receive. They were lost, or still in flight at the end."""
-        received = np.zeros(len(self.trace), np.bool_)
-        matched = self.send_of[self.send_of >= 0]
-        received[matched] = True
+        received = np.zeros(len(self.trace) + 1, np.bool_)  # The last one takes the -1 of unmatched events.
+        received[self.send_of[self.receives] if self.origin is Origin.DECLARED else self.send_of] = True
         if len(self.ambiguous):
             maybe = isin(self.identity[self.sends], self.identity[self.ambiguous])
             received[self.sends[maybe]] = True
@@ -160,7 +166,7 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
     loops = kernels("order", work=n)
     loops.matching(trace.kind, trace.process, program.index, identity, send, state)
     send_of = np.empty(n, np.int64)
-    loops.delivered(trace.kind, identity, send, state, send_of)
+    parallel_map(lambda rows: loops.delivered(trace.kind[rows], identity[rows], send, state, send_of[rows]), slices(n))
     ambiguous = resent = np.empty(0, np.int64)
     if state.any():
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & (identity >= 0))
@@ -176,15 +182,15 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
         return column.values.astype(np.int64), len(column.texts)
-    values, dense = column.values, np.full(n, -1, np.int64)
+    values, dense = column.values, np.empty(n, np.int64)
     valid = np.empty(0, np.bool_) if column.valid is None else column.valid
     loops = kernels("order", work=n)
-    low, high = map(int, loops.extent(values, valid))
-    if low > high:
-        return dense, 0
+    extents = parallel_map(lambda rows: loops.extent(values[rows], valid[rows]), slices(n))
+    low, high = int(min(low for low, _ in extents)), int(max(high for _, high in extents))
     if high - low < 4 * n + 1024:
-        loops.dense(values, valid, low, dense)
-        return dense, high - low + 1
+        parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
+        return dense, max(high - low + 1, 0)
+    dense.fill(-1)
     distinct, dense[column.present] = factorize(values[column.present])
     return dense, len(distinct)
 

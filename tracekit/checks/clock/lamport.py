@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count
 from tracekit.checks.channel import Channels
 from tracekit.checks.clock.convention import MIN_EVIDENCE, Convention
@@ -48,13 +49,13 @@ class LamportClocks(CountingClocks):
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n)."""
         timed, send_of = self.timed, self.messages.send_of
-        codes = np.zeros(len(self.trace), np.int64)
-        kernels("clocks", work=len(self.trace)).lamport_errors(
-            self.trace.kind, self.convention.must, self.clock, timed.present, timed.before, timed.restarted, send_of,
-            codes,
-        )  # fmt: skip
+        codes, loops = np.zeros(len(self.trace), np.int8), kernels("clocks", work=len(self.trace))
+        columns = (self.trace.kind, self.convention.must, self.clock, timed.present, timed.before, timed.restarted)
+        parallel_map(
+            lambda rows: loops.lamport_errors(*columns, send_of, rows.start, rows.stop, codes), slices(len(codes))
+        )
         bad = np.flatnonzero(codes)
-        errors = link_to_falls(errors_of(bad, codes[bad]), timed.before[bad], send_of[bad])
+        errors = link_to_falls(errors_of(bad, codes[bad].astype(np.int64)), timed.before[bad], send_of[bad])
         late, process = errors.code == NOT_AFTER_SEND, self.trace.process
         short = self.clock[send_of[bad]] - self.clock[bad]
         return merge_systematic(errors, (late, process[bad], short), (late, process[send_of[bad]], short))

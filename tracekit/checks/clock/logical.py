@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, difference, order_by
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.timed import Timed
 from tracekit.execution import Execution
@@ -344,11 +345,19 @@ class CountingClocks(LogicalClocks):
         send_of: the send that each receive must exceed anyway; empty to ignore sends.
         tick: the most by which one event advances the clock.
         """
-        counts, timed = np.zeros((len(CLASSES), 2), np.int64), self.timed
-        kernels("clocks", work=len(self.trace)).ticks(
-            self.trace.kind, self.clock, timed.present, timed.before, timed.missed, timed.restarted, send_of, tick,
-            counts,
-        )  # fmt: skip
+        timed, loops = self.timed, kernels("clocks", work=len(self.trace))
+
+        def count_ticks(rows: slice) -> tuple[int, Int64]:
+            counts = np.zeros((len(CLASSES), 2), np.int64)
+            smallest = loops.ticks(
+                self.trace.kind, self.clock, timed.present, timed.before, timed.missed, timed.restarted, send_of,
+                rows.start, rows.stop, tick, counts,
+            )  # fmt: skip
+            return smallest, counts
+
+        parts = parallel_map(count_ticks, slices(len(self.trace)))
+        smallest = min(step for step, _ in parts)
+        counts: Int64 = np.sum([part * (1, step == smallest) for step, part in parts], axis=0)
         counts[SEND] = 0, UNLIMITED
         return counts
 

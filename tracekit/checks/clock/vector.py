@@ -7,9 +7,10 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin
+from tracekit.base.arrays import Bool, Int8, Int64, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
+from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count, listed
 from tracekit.checks.clock.convention import Convention
 from tracekit.checks.clock.lamport import LamportClocks
@@ -76,8 +77,12 @@ class VectorClocks(CountingClocks):
         self.strangers = np.flatnonzero(outside & ~self._all_zero(outside))
         present &= trace.process < trace.components
         self.clock = np.empty(len(trace), np.int64)
-        kernels("clocks", work=len(trace)).own_components(
-            trace.process, column.offsets, self.values, trace.components, self.clock
+        extract = kernels("clocks", work=len(trace)).own_components
+        parallel_map(
+            lambda rows: extract(
+                trace.process[rows], column.offsets[rows.start :], self.values, trace.components, self.clock[rows]
+            ),
+            slices(len(trace)),
         )
         self.timed = Timed.known(execution, present, self.clock, self._all_zero(present & (self.clock == 0)))
         self.convention = Convention.of(self.ticks(np.empty(0, np.int64), tick=1), self.whole)
@@ -116,15 +121,15 @@ class VectorClocks(CountingClocks):
         """Compares each event with the previous one at its process, and with its send. O(n p)."""
         trace, loops = self.trace, kernels("clocks", work=len(self.values) + len(self.trace))
         codes = np.zeros(len(trace), np.int64)
-        loops.vector_errors(
-            self.execution.program_order.walk, trace.process, self.column.offsets, self.values, self._state(),
-            self.messages.send_of, trace.components, codes,
-        )  # fmt: skip
+        walk, parts = self.execution.program_order.walk, len(slices(len(trace)))
+        columns = (trace.process, self.column.offsets, self.values, self._state(), self.timed.missed)
+        shares = [np.arange(trace.components) % parts == part for part in range(parts)]
+        parallel_map(lambda mine: loops.vector_errors(walk, *columns, self.messages.send_of, mine, codes), shares)
         bad = np.flatnonzero(codes)
         errors = errors_of(bad, codes[bad] % loops.CODES, codes[bad] // loops.CODES)
         errors = replace(errors, doubtful=self._right_if_unrecorded(errors))
         errors = self._link_causes(errors) if len(errors) else errors
-        eventless = np.bincount(trace.process, minlength=len(trace.processes)) == 0
+        eventless = np.diff(self.execution.program_order.starts) == 0
         errors.code[(errors.code == FROM_THE_FUTURE) & eventless[errors.component]] = UNKNOWN_PROCESS
         return errors + self._stranger_errors(len(errors))
 
@@ -139,16 +144,13 @@ class VectorClocks(CountingClocks):
         leader[first] = -1
         return replace(errors_of(rows, np.full(len(rows), UNKNOWN_PROCESS)), cause=leader)
 
-    def _state(self) -> Int64:
+    def _state(self) -> Int8:
         """Shape (n,): the flags that the kernel reads."""
         timed, loops = self.timed, kernels("clocks", work=0)
         of_kind = loops.PRESENT + loops.MUST_TICK * self.convention.must + loops.MAY_TICK * self.convention.may
-        state: Int64 = np.asarray(of_kind, np.int64)[self.trace.kind]
-        state[self.learned] += loops.LEARNED
-        state[timed.restarted] += loops.RESTARTED
-        gaps = np.flatnonzero(timed.missed)
-        state[gaps] += loops.MISSED * timed.missed[gaps]
-        state[~timed.present] = 0
+        state: Int8 = np.asarray(of_kind, np.int8)[self.trace.kind]
+        state += self.learned * np.int8(loops.LEARNED) + timed.restarted * np.int8(loops.RESTARTED)
+        state *= timed.present
         return state
 
     def _right_if_unrecorded(self, errors: Errors) -> Bool:
