@@ -38,8 +38,9 @@ def _without_repetitions(trace: Trace) -> Trace:
     if trace.run.repeats == "keep":
         return trace
     time = _times(trace)
-    if time is not None and time.valid is None and advances(trace.process, time.values, time.values):
-        return trace
+    for clock in (time, trace.get("lamport")):
+        if clock is not None and clock.valid is None and advances(trace.process, clock.values, clock.values):
+            return trace  # No two rows of a process are equal.
     order = order_by(trace.process)
     pairs = _equal(trace, (order[:-1], order[1:]))
     again, certain = pairs[1], np.zeros(len(pairs[1]), np.bool_)
