@@ -123,7 +123,7 @@ class Past:
         until = np.empty((len(at), len(starts) - 1), np.int64)
         indexed = self._by_index(at)
         until[~indexed] = starts[:-1] + timeline.execution.happens_before.frontiers(timeline.rows[at[~indexed]])
-        for process, (start, end) in enumerate(pairwise(starts)):
+        for process, (start, end) in enumerate(pairwise(starts) if indexed.any() else ()):
             length = np.searchsorted(self._index[start:end], self._index[at[indexed]], side="right")
             until[indexed, process] = start + length
         return until

@@ -27,6 +27,19 @@ from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
 
+def _by_position(execution: Execution) -> tuple[Int64, Int64, Bool]:
+    """The `process`, `begin` and `first` of `Timeline`. All families share them."""
+    starts = execution.program_order.starts
+    first = np.zeros(starts[-1], np.bool_)
+    first[starts[:-1][np.diff(starts) > 0]] = True
+    return np.repeat(np.arange(len(starts) - 1), np.diff(starts)), np.repeat(starts[:-1], np.diff(starts)), first
+
+
+def _names_by_position(execution: Execution) -> NDArray[Any]:
+    column, rows = execution.trace.get("name"), execution.program_order.rows
+    return rows if column is None else column.values[rows]
+
+
 class Timeline:
     """Columns and states by position. A family of checks subclasses this to add its own relations.
 
@@ -42,10 +55,8 @@ class Timeline:
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
-        self.rows, starts = execution.program_order.rows, execution.program_order.starts
-        self.process = np.repeat(np.arange(len(starts) - 1), np.diff(starts))
-        self.begin = np.repeat(starts[:-1], np.diff(starts))
-        self.first = self.begin == np.arange(len(self.rows))
+        self.rows = execution.program_order.rows
+        self.process, self.begin, self.first = execution.derive(_by_position)
 
     @property
     def positions(self) -> Int64:
@@ -54,14 +65,18 @@ class Timeline:
 
     # Columns
 
+    def integer_type(self, column: str) -> type[Any]:
+        """The type in which `numbers` and `texts` return a column. A family may save memory with a narrower one."""
+        return np.int64
+
     def numbers(self, column: str) -> Int64:
         """A column of integers; -1 where absent."""
-        data = self.trace.get(column)
+        data, kind = self.trace.get(column), self.integer_type(column)
         if data is None or data.texts is not None:
-            return np.full(len(self.rows), -1)
+            return np.full(len(self.rows), -1, kind)
         if data.valid is None:
-            return data.values.take(self.rows).astype(np.int64, copy=False)
-        numbers, at = np.full(len(self.rows), -1), np.flatnonzero(data.valid.take(self.rows))  # Usually few.
+            return data.values.take(self.rows).astype(kind, copy=False)
+        numbers, at = np.full(len(self.rows), -1, kind), np.flatnonzero(data.valid.take(self.rows))  # Usually few.
         numbers[at] = data.values.take(self.rows.take(at))
         return numbers
 
@@ -73,9 +88,9 @@ class Timeline:
         """
         data, rows = self.trace.get(column), self.rows[at]
         if data is None or data.texts is None:
-            return np.full(len(rows), -1)
+            return np.full(len(rows), -1, self.integer_type(column))
         codes = range(len(data.texts)) if code is None else map(code, data.texts.to_pylist())
-        coded: Int64 = np.array([*codes, -1], np.int64)[data.values[rows]]
+        coded: Int64 = np.array([*codes, -1], self.integer_type(column))[data.values[rows]]
         return coded
 
     def values(self, column: str, code: Callable[[str], int] | None = None) -> Int64:
@@ -108,16 +123,11 @@ class Timeline:
         """Which events have one of these names."""
         column = self.trace.get("name")
         codes = [] if column is None or column.texts is None else map(column.code, names)
-        return isin(self._name, [code for code in codes if code >= 0])
+        return isin(self.execution.derive(_names_by_position), [code for code in codes if code >= 0])
 
     def kind(self, *kinds: Kind) -> Bool:
         """Which events have one of these kinds."""
         return isin(self._kind, kinds)
-
-    @cached_property
-    def _name(self) -> NDArray[Any]:
-        column = self.trace.get("name")
-        return self.rows if column is None else column.values[self.rows]
 
     @cached_property
     def _kind(self) -> NDArray[np.int8]:
@@ -140,7 +150,7 @@ class Timeline:
         data = self.trace.get(column)
         if data is None or data.texts is not None or not bool(data.present.all()):
             return np.empty(0, np.int64)
-        rank = inverse_permutation(order_by(self.numbers(column), self.rows))
+        rank = inverse_permutation(order_by(data.values.astype(np.int64, copy=False)))[self.rows]
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
     # Processes. A process's code is its index in `names`.
@@ -223,7 +233,7 @@ class Timeline:
     def carry_forward(self, values: Int64, known: Bool) -> Int64:
         """The latest known value within each process; -1 until there is one."""
         if not known.any():
-            return np.full(len(values), -1)
+            return np.full(len(values), -1, np.result_type(values, -1))
         if known.all():
             return values.copy()
         at = np.flatnonzero(known | self.first)
@@ -231,7 +241,7 @@ class Timeline:
 
     def before(self, values: NDArray[Any]) -> NDArray[Any]:
         """The value before each event; -1 at a process's first event."""
-        earlier = np.empty(len(values), np.result_type(values, -1))
+        earlier = np.empty(len(values), np.result_type(values, np.int8))
         earlier[1:] = values[:-1]
         earlier[self.first] = -1
         return earlier

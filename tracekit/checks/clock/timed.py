@@ -51,8 +51,9 @@ class Timed:
     @classmethod
     def known(cls, execution: Execution, present: Bool, clock: Int64, zero: Bool) -> Timed:
         """Like `of`, but drops zeros that mean "no timestamp". For vectors, `clock` is the own component. O(n)."""
-        present = present & (execution.trace.kind != Kind.FAULT)
-        timed = execution.derive(_every_event) if present.all() else cls.of(execution, present)
+        faults = execution.trace.kind == Kind.FAULT
+        present = present & ~faults
+        timed = execution.derive(_every_event) if (present | faults).all() else cls.of(execution, present)
         zeros = _absent_zeros(timed, clock, zero & present, execution.trace.process)
         return replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum())) if zeros.any() else timed
 
@@ -79,8 +80,8 @@ class Timed:
 
 
 def _every_event(execution: Execution) -> Timed:
-    """Shared by all clocks that are recorded at every event."""
-    return Timed.of(execution, np.ones(len(execution.trace), np.bool_))
+    """Shared by all clocks that are recorded at every event but the faults."""
+    return Timed.of(execution, execution.trace.kind != Kind.FAULT)
 
 
 def may_have_learned(execution: Execution) -> Bool:

@@ -135,8 +135,10 @@ class Logs:
         self.loops = kernels("raft", work=len(raft.rows))
         at, self.spans, entries, self.configurations = self._read_changes()
         self.nodes, states = self._build_tree(raft.process[at], self.spans, entries)
+        self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
+        self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
         self.changes = Changes(at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES)))
-        log, floor = np.full(len(raft.rows), -1), np.ones(len(raft.rows), np.int64)
+        log, floor = np.full(len(raft.rows), -1, raft.narrow), np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
         self.changed[at], log[at], floor[at] = True, states[:, LOG], states[:, FLOOR]
         self.log, self.floor = raft.carry_forward(log, self.changed), raft.carry_forward(floor, self.changed)
@@ -152,11 +154,11 @@ class Logs:
 
     def index_of(self, entries: Int64) -> Int64:
         """The indexes of entries; 0 for an empty log, -1 if unknown."""
-        return np.where(entries >= 0, self.nodes[np.maximum(entries, 0), DEPTH], -1)
+        return self._indexes[np.maximum(entries, -1)]
 
     def term_of(self, entries: Int64) -> Int64:
         """The terms of entries; -1 if unknown."""
-        return np.where(entries >= 0, np.maximum(self.nodes[np.maximum(entries, 0), TERM], -1), -1)
+        return self._terms[np.maximum(entries, -1)]
 
     def writer(self, entry: Any) -> Any:
         """The position of the change that first wrote an entry."""
@@ -211,7 +213,7 @@ class Logs:
         """The index and term of the last entry, where an event records them or requests votes; -1 elsewhere."""
         raft = self.raft
         asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
-        index, term = (np.minimum(raft.numbers(f"raft.last_{what}"), MAX_INDEX) for what in ("index", "term"))
+        index, term = (_capped(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
         says, of = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
         return np.where(asks, says, index), np.where(asks, of, term)
@@ -239,7 +241,7 @@ class Logs:
 
         A process receives no entries while it campaigns within one term.
         """
-        raft, position = self.raft, np.arange(len(self.raft.rows))
+        raft, position = self.raft, np.arange(len(self.raft.rows), dtype=self.raft.narrow)
         campaigns = raft.campaigns & (raft.before(raft.campaigns) == 1) & (raft.term == raft.before(raft.term))
         exposed = (position >= self._receipts_unrecorded_from[raft.process]) & ~campaigns
         exposed |= self._unrecorded_installs
@@ -259,18 +261,19 @@ class Logs:
 
         An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
         """
-        raft, count, confirms = self.raft, len(self.log), np.full(len(self.log), -2)
+        raft, count, confirms = self.raft, len(self.log), np.full(len(self.log), -2, np.int8)
         confirms[self.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
         lacking = self._ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
         # Entries that arrive at an event which states the end of the stored log were not there before.
         arriving = raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
         confirms[lacking & ~arriving] = -1
-        following = np.append(np.where(confirms > -2, np.arange(count), count), count)[::-1]
-        at = np.minimum.accumulate(following)[::-1][1:]
+        following = np.where(confirms > -2, np.arange(count, dtype=raft.narrow), count)
+        at = np.full(count, count, raft.narrow)
+        at[:-1] = np.minimum.accumulate(following[:0:-1])[::-1]
         there = np.minimum(at, count - 1)
         confirmation = np.where((at < count) & (raft.process[there] == raft.process), confirms[there], 0)
-        return np.where(raft.carry_forward(lacking.astype(np.int64), lacking | self.changed) > 0, -1, confirmation)
+        return np.where(raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0, -1, confirmation)
 
     @cached_property
     def sure(self) -> Bool:
@@ -342,7 +345,7 @@ class Logs:
         sentence = "commit indexes run ahead of the recorded logs: a commit counts from the next log change on"
         return (Statement(Assumed.CONVENTION, sentence),) if self.lag else ()
 
-    @cached_property
+    @property
     def reached(self) -> Int64:
         """The highest term that the process may have reached, judging by what it received and stored."""
         return np.maximum(self.raft.highest_seen, self.last_term)
@@ -357,7 +360,7 @@ class Logs:
     @cached_property
     def committed(self) -> Committed:
         """See `Committed`."""
-        raft, log, floor, replaced = self.raft, self.log, self.floor, np.zeros(len(self.log), np.int64)
+        raft, log, floor, replaced = self.raft, self.log, self.floor, np.zeros(len(self.log), self.raft.narrow)
         replaced[self.changes.at] = self.changes.replaced
         if self._unrecorded_installs.any():  # What is committed may be the snapshot, not the entries that it replaced.
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
@@ -460,7 +463,7 @@ class Logs:
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
         term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))  # Responses count within one term.
         for voter in unique(raft.peer[responses]) if len(cases) else ():
-            match = np.where(responses & (raft.peer == voter), raft.numbers("raft.message_index"), -1)
+            match = np.where(responses & (raft.peer == voter), raft.numbers("raft.message_index"), np.int64(-1))
             best = np.maximum.accumulate(term_run * MAX_MATCH_INDEX + np.clip(match, -1, MAX_MATCH_INDEX - 2) + 1)
             matched = best[commits.at[cases]] % MAX_MATCH_INDEX - 1 >= commits.index[cases]
             held[cases, voter] = np.minimum(held[cases, voter] + matched, YES)
@@ -484,7 +487,7 @@ class Logs:
         """
         raft = self.raft
         names = ("log_from", "log_known_from", "snapshot_index")
-        start, known, snapshot = (np.minimum(raft.numbers(f"raft.{name}"), MAX_INDEX) for name in names)
+        start, known, snapshot = (_capped(raft.numbers(f"raft.{name}")) for name in names)
         lists = [raft.trace.lists(f"raft.entry_{what}") for what in ("terms", "digests", "configurations")]
         if lists[0] is None and lists[1] is None:
             start[:] = -1
@@ -526,6 +529,12 @@ class Logs:
             if not len(several):
                 return nodes[:count].copy(), states
             changes[several, SNAPSHOT_TERM], changes[several, LAST_TERM] = ANY, ANY
+
+
+def _capped(numbers: Int64) -> Int64:
+    """Limits indexes or terms to `MAX_INDEX`, in place."""
+    numbers[numbers > MAX_INDEX] = min(MAX_INDEX, np.iinfo(numbers.dtype).max)
+    return numbers
 
 
 def _lengths(lists: ListColumn | None, rows: Int64) -> Int64:

@@ -96,7 +96,7 @@ class Members:
             lost = isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0]) | self.logs.stale
             used = raft.carry_forward(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
             silent = ~isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
-            self.used = np.where((used == 0) | (silent & self._joint), -1, used)
+            self.used = np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow)
 
     def _code(self, configuration: Configuration) -> int:
         """The code of a configuration, which is added to `known` if new; 0 if it has no voters."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 
@@ -13,6 +14,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.rules.facts import Facts
 from tracekit.rules.timeline import Timeline
+from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 
 NOBODY = NO_ROLE = -2
@@ -82,6 +84,22 @@ class ServerStates(Timeline):
             name for text in self.distinct("raft.entry_configurations") for name in text.replace("/", " ").split()
         )
         return tuple(dict.fromkeys((*super().names, *listed)))
+
+    def integer_type(self, column: str) -> type[Any]:
+        """Raft keeps some twenty arrays of terms, indexes and codes, so they are as narrow as the run allows."""
+        if column == "raft.role":
+            return np.int8
+        return self.narrow if column == "peer" or column.startswith("raft.") else np.int64
+
+    @cached_property
+    def narrow(self) -> type[Any]:
+        """The integer type that holds every term, index and position of the run, and the sum of any two."""
+        largest: float = len(self.rows)
+        for name, column in self.trace.columns.items():
+            data = column.items if isinstance(column, ListColumn) else column
+            if name.startswith("raft.") and isinstance(data, Column) and len(data):
+                largest = max(largest, len(data), data.values.max(), -float(data.values.min()))
+        return np.int32 if largest < 2**29 else np.int64
 
     @cached_property
     def restart(self) -> Bool:
@@ -192,7 +210,7 @@ class ServerStates(Timeline):
         leads: Bool = self.leads & (self.before(self.role) == LEADER) & same_term & ~self.restart
         return leads
 
-    @cached_property
+    @property
     def highest_seen(self) -> Int64:
         """The highest term that the process has recorded or received. Some recorders omit that it adopted a term."""
         return np.maximum(self.running_max(self.term), self._received_terms)
