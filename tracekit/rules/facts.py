@@ -133,7 +133,7 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
         if len(differs):
             for values in (self.facts.columns[name] for name in names):
                 high = np.maximum.reduceat(values, self.bounds[:-1])
-                low = np.minimum.reduceat(np.where(values >= 0, values, np.iinfo(np.int64).max), self.bounds[:-1])
+                low = np.minimum.reduceat(np.where(values >= 0, values, high[self.of]), self.bounds[:-1])
                 differs |= (low < high) & (high >= 0)
         return differs
 
