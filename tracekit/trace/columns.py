@@ -218,8 +218,10 @@ class ColumnReader:
         self.values[start:end] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = texts if texts.type == pa.string() else texts.cast(pa.string())
-        if not self.dictionaries or not texts.equals(self.dictionaries[-1][1]):
-            self.dictionaries.append((start, texts))
+        # Within a row group, Parquet's reader extends the dictionary, so the longer one serves both batches.
+        if self.dictionaries and texts.slice(0, len(self.dictionaries[-1][1])).equals(self.dictionaries[-1][1]):
+            start, _ = self.dictionaries.pop()
+        self.dictionaries.append((start, texts))
 
     def _add_lists(self, batch: pa.Array, start: int, end: int) -> None:
         assert self.offsets is not None
