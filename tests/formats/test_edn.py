@@ -16,7 +16,8 @@ from hypothesis import strategies as st
 from tracekit.base.nesting import MAX_DEPTH
 from tracekit.base.words import as_int
 from tracekit.formats.edn import EdnError, Keyword, Symbol, Tagged, parse, to_json
-from tracekit.formats.jepsen.json_columns import INTEGER, JsonColumn, Source
+from tracekit.formats.json_columns import JsonColumn, Source
+from tracekit.kernels.edn import INTEGER
 from tracekit.kernels.engine import kernels
 
 

@@ -16,6 +16,8 @@ from tests.formats.fuzz import damaged, survives
 from tracekit.errors import TracekitError
 from tracekit.formats.jepsen import scan as jepsen_scan
 from tracekit.formats.jepsen.history import FORMAT
+from tracekit.formats.json_columns import Source
+from tracekit.formats.text import offsets_of
 from tracekit.inputs.reading import read_traces
 from tracekit.kernels.engine import kernels
 from tracekit.trace.schema import Kind
@@ -236,10 +238,11 @@ def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -
     for work in (0, 10**9):
         kernel = kernels("edn", work)
         text: Any = np.frombuffer(data, np.uint8) if work else data
-        keys, state, stack = np.zeros((62, 2), np.int64), np.zeros(6, np.int64), np.zeros(100, np.int64)
-        operations, pairs = np.zeros((20, 4), np.int64), np.zeros((300, 3), np.int64)
-        kernel.scan(text, int(as_json), 1, stack, keys, operations, pairs, state)
-        found.append((keys, state, operations[: state[2]], pairs[: state[3]]))
+        keys, state, stack = np.zeros((63, 5), np.int64), np.zeros(7, np.int64), np.zeros(100, np.int64)
+        maps, spans = np.zeros((5, 20), np.int64), np.zeros((62, 20, 2), np.int64)
+        words, ends = Source(data, 0, kernel, str).words, np.append(offsets_of(b"\n", data), len(data))
+        used = kernel.scan(text, words, ends, int(as_json), 1, stack, keys, maps, spans, state)
+        found.append((used, keys, state, maps, spans))
     for interpreted, compiled in zip(*found, strict=True):
         assert np.array_equal(interpreted, compiled)
 
@@ -247,7 +250,6 @@ def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -
 def test_batches_are_joined(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     whole = events(read(tmp_path, LINES * 7))
     monkeypatch.setattr(jepsen_scan, "OPERATIONS", 3)
-    monkeypatch.setattr(jepsen_scan, "PAIRS", 260)
     assert events(read(tmp_path, LINES * 7)) == whole
 
 

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import chain, islice
 from math import inf
 from typing import Generic, TypeVar
 
@@ -72,6 +74,21 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
 
     tasks = [Task(partial(work, item)) for item in items if processors.acquire()]
     return [task.result() for task in tasks]
+
+
+def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
+    """Yields the results of `parallel_map` in order, and takes only as many items ahead as there are processors."""
+    first = list(islice(items, 2))
+    if len(first) < 2:
+        yield from map(function, first)
+        return
+    tasks: deque[Task[R]] = deque()
+    for item in chain(first, items):
+        tasks.append(Task(partial(function, item)))
+        if len(tasks) > _processors():
+            yield tasks.popleft().result()
+    while tasks:
+        yield tasks.popleft().result()
 
 
 def slices(length: int) -> list[slice]:

@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
+from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, Rejects, all_lines, offsets_of, slices
 from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.columns import numbers_of
@@ -79,15 +80,13 @@ class Ledger(Rejects):
     Parameters
     ----------
     reader: the name of the format or mapping.
-    data: the decompressed text, or the part of it that starts at line `first`.
+    data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only `add`, `add_many`
+        and `doubt` may be called until its last piece has been read.
     """
 
-    def __init__(self, source: str, reader: str, data: bytes, first: int = 1) -> None:
+    def __init__(self, source: str, reader: str, data: bytes | Text, first: int = 1) -> None:
         super().__init__(source)
-        data = data if b"\n" in data else data.replace(b"\r", b"\n")
-        self.reader, self.data, self.unit, self.offset = reader, data, "line", first
-        total = data.count(b"\n") + (bool(data) and not data.endswith(b"\n"))
-        self.status = np.zeros(total, np.int8)
+        self.reader, self._text, self.unit, self.offset = reader, data, "line", first
         self.places: Int64 | None = None
         self.skipped: list[_Skipped] = []
         self.doubtful: list[Numbers] = []
@@ -95,9 +94,31 @@ class Ledger(Rejects):
         self.notes: list[str] = []
 
     @cached_property
+    def data(self) -> bytes:
+        """The whole text, with line feeds if its lines end in carriage returns."""
+        data = self._text.whole() if isinstance(self._text, Text) else self._text
+        return data if b"\n" in data else data.replace(b"\r", b"\n")
+
+    @cached_property
+    def status(self) -> NDArray[np.int8]:
+        """What is known about each line or record."""
+        if text := self._in_pieces:
+            return np.zeros(text.lines, np.int8)
+        return np.zeros(self.data.count(b"\n") + (bool(self.data) and not self.data.endswith(b"\n")), np.int8)
+
+    @cached_property
     def texts(self) -> pa.Array:
         """The text of each line or record."""
         return all_lines(self.data).view(pa.large_string())
+
+    @property
+    def _in_pieces(self) -> Text | None:
+        """The text, if single lines can be taken from it."""
+        return self._text if isinstance(self._text, Text) and self._text.lines > 1 and self.places is None else None
+
+    def take(self, places: Int64) -> pa.Array:
+        """Returns the texts of some lines or records, counting from 0."""
+        return (self._in_pieces or self.texts).take(places)
 
     def in_records(self, lines: Int64, texts: pa.Array) -> Int64:
         """Counts records from here on, given every piece of the text with its line. Returns the records' numbers."""
@@ -113,9 +134,7 @@ class Ledger(Rejects):
         feeds = offsets_of(b"\n", self.data)
         firsts, lasts = np.searchsorted(feeds, ranges[:, 0]) + 1, np.searchsorted(feeds, ranges[:, 1] - 1) + 1
         if (firsts[1:] > lasts[:-1]).all():
-            self.use_between(firsts, lasts)
-            self.ignore(self.unexplained(between))
-            return firsts
+            return self.in_lines(firsts, lasts, between)
         starts = np.append(0, ranges.reshape(-1))
         pieces = slices(self.data, starts)
         counted = np.ones(len(starts), np.bool_)
@@ -124,6 +143,14 @@ class Ledger(Rejects):
         numbers = np.flatnonzero(np.flatnonzero(counted) % 2) + 1
         self.use(numbers)
         return numbers
+
+    def in_lines(self, firsts: Int64, lasts: Int64, between: str) -> Int64:
+        """Does what `in_ranges` does for records that share no line, given the first and the last line of each."""
+        self.use(firsts)
+        if (is_long := lasts > firsts).any():
+            self.use_between(firsts[is_long], lasts[is_long])
+        self.ignore(self.unexplained(between))
+        return firsts
 
     def line_of(self, numbers: Int64) -> Int64:
         """Returns the lines on which records start."""
@@ -161,7 +188,7 @@ class Ledger(Rejects):
     def unexplained(self, expression: str, unless: str = "") -> Int64:
         """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and not the other."""
         places = np.flatnonzero(self.status == UNEXPLAINED)
-        texts = self.texts.take(places) if len(places) else pa.array([], pa.string())
+        texts = self.take(places) if len(places) else pa.array([], pa.string())
         found = numbers_of(pc.match_substring_regex(texts, expression))
         if unless:
             found = found & ~numbers_of(pc.match_substring_regex(texts, unless))
@@ -178,7 +205,9 @@ class Ledger(Rejects):
 
     def _mark(self, lines: Numbers, status: int) -> None:
         places = np.asarray(lines, np.int64) - self.offset
-        self.status[places[(places >= 0) & (places < len(self.status))]] = status
+        if places.min(initial=0) < 0 or places.max(initial=0) >= len(self.status):
+            places = places[(places >= 0) & (places < len(self.status))]
+        self.status[places] = status
 
     # The account
 
@@ -190,7 +219,7 @@ class Ledger(Rejects):
         if rows is None and (line := trace.get("line")) is not None:
             self.use(line.values)
         elif rows is not None and len(rows):
-            self._mark(rows, UNREADABLE)
+            self._mark(() if trace.kept is None else rows, UNREADABLE)
             self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
         account, set_aside = self.settle(clues, trace)
         return replace(trace, accounts=(*trace.accounts, account), set_aside=set_aside + trace.set_aside)
@@ -255,11 +284,11 @@ class Ledger(Rejects):
                     self.status[group.lines], rest[group.lines] = UNEXPLAINED, False
                     yield group._replace(fields=fields)
         if len(places := np.flatnonzero(rest)):
-            judge = Judge(clues, self.texts.take(sample(np.flatnonzero(self.status == USED))), trace)
-            yield from _by_shape(places, self.texts.take(places), judge)
+            judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
+            yield from _by_shape(places, self.take(places), judge)
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
             places = np.flatnonzero(self.status == status)
-            yield from (group._replace(fields=fields) for group in _by_shape(places, self.texts.take(places), None))
+            yield from (group._replace(fields=fields) for group in _by_shape(places, self.take(places), None))
 
     def _shapes(self, groups: list[_Group], clues: Clues) -> tuple[Shape, ...]:
         if not groups:

@@ -6,6 +6,7 @@ import codecs
 import gc
 import io
 import re
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -39,6 +40,7 @@ MAX_TITLE_LINES = 20
 EMPTY_ROW = r'^[\s,;|]*$|^"?sep=.?"?[,;\s]*$'
 """Matches a line of a table that holds nothing, or only tells a spreadsheet the delimiter."""
 MAX_FIRST_LINE = 1 << 26
+LATIN_1 = "tracekit.latin-1"
 UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
 BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", **dict.fromkeys(UTF_16_MARKS, "utf-16")}
 
@@ -106,6 +108,16 @@ def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
         raise _unreadable(path, error) from None
 
 
+def limit_of(path: Path) -> tuple[int, int]:
+    """Returns the size of a file, and how many bytes its contents may have. Raises TracekitError like `read_bytes`."""
+    try:
+        with path.open("rb") as file:
+            compression, size = compression_of(file.read(10)), file.seek(0, io.SEEK_END)
+    except OSError as error:
+        raise _unreadable(path, error) from None
+    return size, size_limit(size) if compression else sys.maxsize
+
+
 def _unreadable(path: Path, error: OSError) -> TracekitError:
     return TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror))
 
@@ -119,11 +131,16 @@ def as_utf8(data: bytes, encoding: str = "") -> bytes:
     marked = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
     if encoding or marked:
         return data.decode(marked or encoding, "replace").removeprefix("\ufeff").encode("utf-8", "replace")
+    return valid_utf8(data)
+
+
+def valid_utf8(data: bytes, errors: str = LATIN_1) -> bytes:
+    """Reads the bytes that are not UTF-8 as Latin-1, or as another error handler says."""
     try:
         if not data.isascii():
             data.decode()
     except UnicodeDecodeError:
-        data = data.decode("utf-8", "tracekit.latin-1").encode()
+        data = data.decode("utf-8", errors).encode()
     return data
 
 
@@ -132,7 +149,7 @@ def _as_latin_1(error: UnicodeError) -> tuple[str, int]:
     return error.object[error.start : error.end].decode("latin-1"), error.end
 
 
-codecs.register_error("tracekit.latin-1", _as_latin_1)
+codecs.register_error(LATIN_1, _as_latin_1)
 
 # Lines
 
@@ -157,17 +174,6 @@ def first_lines(data: bytes, limit: int) -> list[bytes]:
 def numbered_lines(data: bytes, first: int = 1) -> Iterator[tuple[int, bytes]]:
     """Yields each line with its number, for readers that parse one line at a time."""
     return enumerate(data.split(b"\n"), first)
-
-
-def line_batches(data: bytes, size: int) -> Iterator[tuple[int, list[bytes]]]:
-    """Yields up to `size` lines at a time, with the number of the first. Only a few megabytes are split at once."""
-    start, number = 0, 1
-    while start < len(data):
-        end = data.find(b"\n", start + (1 << 22)) + 1 or len(data)
-        lines = data[start:end].removesuffix(b"\n").split(b"\n")
-        for first in range(0, len(lines), size):
-            yield number + first, lines[first : first + size]
-        start, number = end, number + len(lines)
 
 
 def all_lines(data: bytes) -> pa.LargeBinaryArray:

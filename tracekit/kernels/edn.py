@@ -1,7 +1,7 @@
 """Scans EDN or JSON maps in bulk: finds each key and value, and writes values as canonical JSON.
 
-It works on bytes. Anything unusual (tags, discards, characters, floats, escapes, maps as values) is marked and left to
-a full parser. If `json` is set, ``:`` is a separator and ``;`` starts no comment. Nothing backtracks, so it is
+It works on bytes. Anything unusual (tags, discards, characters, long floats, rare escapes) is marked and left to a
+full parser. If `json` is set, ``:`` is a separator and ``;`` starts no comment. Nothing backtracks, so scanning is
 O(bytes).
 """
 
@@ -9,19 +9,31 @@ from __future__ import annotations
 
 from typing import Any
 
-import numpy as np
-
 from tracekit.kernels.engine import kernel
 
 MAX_DEPTH = 100
 MAX_KEYS = 62
-MAX_PAIRS = 256
+
+EDN, JSON, VALID_JSON = range(3)
+"""The values of `json`. The last says that the text has been checked, separators included."""
 
 GOOD, UNUSUAL, NO_MAP, UNCLOSED, ODD, TWICE, TOO_MANY = range(7)
 """The outcome of scanning a top-level form."""
 
 NULL, INTEGER, TEXT, OTHER = range(4)
 """The type of a value. OTHER is left to the full parser."""
+
+OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
+"""The entries of `state` in `scan`."""
+NEXT, GAP, GAP_SIZE = 2, 3, 4
+"""The last columns of `keys`: the key that last followed, and the text between the values of the two."""
+VECTOR, SET, KEY_NEXT, VALUE_NEXT = range(4)
+"""What an open bracket is. The last two are maps."""
+
+ENDS_ATOM = bytes(7 if c <= 32 or c in b',"()[]{}' else 6 if c == 58 else 1 if c == 59 else 0 for c in range(256))
+"""For each byte, whether it ends an atom, with one bit for each value of `json`."""
+UNSIGNED = (1 << 63) - 1
+"""An index that is masked with this cannot be negative, which spares the innermost loops a test."""
 
 Array = Any
 
@@ -30,7 +42,9 @@ Array = Any
 def skip_blank(text: Array, i: int, end: int, json: int) -> int:
     """The offset after whitespace, separators and comments."""
     while i < end:
-        c = text[i]
+        c = text[i & UNSIGNED]
+        if c > 59:
+            break
         if c == 32 or c == 44 or 9 <= c <= 13 or (json and c == 58):
             i += 1
         elif c == 59 and not json:
@@ -44,13 +58,8 @@ def skip_blank(text: Array, i: int, end: int, json: int) -> int:
 @kernel
 def skip_atom(text: Array, i: int, end: int, json: int) -> int:
     """The offset after a number, symbol or keyword. It consumes at least one byte."""
-    i += 1
-    while i < end:
-        c = text[i]
-        if c <= 32 or c == 44 or c == 34 or c == 40 or c == 41 or c == 91 or c == 93 or c == 123 or c == 125:
-            break
-        if (c == 58 and json) or (c == 59 and not json):
-            break
+    i, bit = i + 1, 1 << json
+    while i < end and not ENDS_ATOM[text[i & UNSIGNED]] & bit:
         i += 1
     return i
 
@@ -60,7 +69,7 @@ def skip_string(text: Array, i: int, end: int) -> int:
     """The offset after the string that starts at `i`; ``~end`` if the text ends inside it."""
     i += 1
     while i < end:
-        c = text[i]
+        c = text[i & UNSIGNED]
         if c == 34:
             return i + 1
         i += 2 if c == 92 else 1
@@ -79,6 +88,12 @@ def skip_object(text: Array, i: int, end: int) -> int:
 
 
 @kernel
+def is_plain(c: int) -> bool:
+    """Whether a form that starts with this byte is a number, a keyword or a word."""
+    return 45 <= c <= 58 or 97 <= c <= 122
+
+
+@kernel
 def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
     """The offset after the form at `i`; the complement of the offending offset if the form is incomplete."""
     depth = 0
@@ -87,14 +102,16 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
         if i >= end:
             return ~end
         c = text[i]
-        if c == 123 or c == 91 or c == 40:
+        if is_plain(c):
+            i = skip_atom(text, i, end, json)
+        elif c == 123 or c == 91 or c == 40:
             if depth == MAX_DEPTH:
                 return ~i
             stack[depth] = 41 if c == 40 else c + 2
             depth += 1
             i += 1
             continue
-        if c == 125 or c == 93 or c == 41:
+        elif c == 125 or c == 93 or c == 41:
             if depth == 0 or stack[depth - 1] != c:
                 return ~i
             depth -= 1
@@ -121,162 +138,226 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
 
 
 @kernel
-def same_bytes(text: Array, a: int, b: int, length: int) -> bool:
-    """Whether the bytes at two offsets are equal."""
-    k = 0
-    while k < length and text[a + k] == text[b + k]:
-        k += 1
-    return k == length
+def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
+    """Whether the bytes at two offsets are equal. words: int64: the eight bytes from each offset of the text."""
+    if length < 8:
+        while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
+            a, b, length = a + 1, b + 1, length - 1
+        return length == 0
+    while length > 8 and words[a] == words[b]:
+        a, b, length = a + 8, b + 8, length - 8
+    return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
 
 
 @kernel
-def key_number(text: Array, start: int, end: int, guess: int, keys: Array, known: int) -> int:
-    """The number of a key among the `known` ones, or -1. Row k of `keys` is the span of key k's first use."""
-    length = end - start
-    if guess < known and keys[guess, 1] - keys[guess, 0] == length and same_bytes(text, keys[guess, 0], start, length):
-        return guess
+def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
+    """The number of a key among the `known` ones, or else `known`. Row k of `keys` starts with the span of key k."""
     for k in range(known):
-        if keys[k, 1] - keys[k, 0] == length and same_bytes(text, keys[k, 0], start, length):
+        if keys[k, 1] - keys[k, 0] == end - start and same_bytes(text, words, keys[k, 0], start, end - start):
             return k
-    return -1
+    return known
 
 
 @kernel
-def line_end(text: Array, i: int) -> int:
-    """The offset of the next line feed, or the end of the text."""
-    while i < len(text) and text[i] != 10:
-        i += 1
-    return i
+def after_expected_key(text: Array, words: Array, i: int, end: int, keys: Array, previous: int) -> int:
+    """The offset after the text that last led from a value of the key `previous` to the next value, or -1.
+
+    Most maps have their keys in the same order. Equal bytes split in the same way, so they need only be compared.
+    """
+    size = keys[previous, GAP_SIZE]
+    return i + size if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size) else -1
 
 
 @kernel
 def scan_map(
-    text: Array, i: int, limit: int, json: int, stack: Array, keys: Array, pairs_out: Array, state: Array
+    text: Array, words: Array, i: int, limit: int, json: int, stack: Array, keys: Array, out: Array, state: Array
 ) -> int:
-    """Records the keys and values of the map at `i`. Returns the offset after it or of an error. See `scan`."""
-    known, first, pairs, seen, status = int(state[1]), int(state[3]), int(state[3]), 0, GOOD
+    """Records the values of the map at `i`. Returns the offset after it or of an error. See `scan`."""
+    known, row, number, seen, status = int(state[KNOWN]), int(state[MAPS]), MAX_KEYS, 0, GOOD
     i += 1
     while True:
-        start = skip_blank(text, i, limit, json)
-        if start >= limit:
-            i, status = limit, UNCLOSED
+        gap, previous, start, stop = i, number, 0, 0
+        value = after_expected_key(text, words, i, limit, keys, previous)
+        if value < 0:
+            start = skip_blank(text, i, limit, json)
+            if start >= limit:
+                i, status = limit, UNCLOSED
+                break
+            if text[start] == 125:
+                i = start + 1
+                break
+            value = stop = skip_form(text, start, limit, json, stack)
+            if stop < 0:
+                i, status = ~stop, UNCLOSED
+                break
+            status = UNUSUAL if text[start] != 34 and (json or text[start] != 58) else status
+        value = skip_blank(text, value, limit, json)
+        if value >= limit or text[value] == 125:
+            i, status = value, (ODD if value < limit else UNCLOSED)
             break
-        if text[start] == 125:
-            i = start + 1
-            break
-        stop = skip_form(text, start, limit, json, stack)
-        value = skip_blank(text, stop, limit, json) if stop >= 0 else limit
-        if stop < 0 or value >= limit or text[value] == 125:
-            i, status = (~stop if stop < 0 else value), (ODD if value < limit else UNCLOSED)
-            break
-        i = skip_form(text, value, limit, json, stack)
+        c = text[value]
+        i = skip_atom(text, value, limit, json) if is_plain(c) else skip_form(text, value, limit, json, stack)
         if i < 0:
             i, status = ~i, UNCLOSED
             break
-        discard = text[value] == 35 and text[value + 1] == 95
-        if discard or (text[start] != 34 and (json or text[start] != 58)):
+        if status == UNUSUAL or (c == 35 and value + 1 < limit and text[value + 1] == 95):
             status = UNUSUAL
-        if status == UNUSUAL:
             continue
-        number = key_number(text, start, stop, pairs - first, keys, known)
-        if pairs - first == MAX_PAIRS or (number < 0 and known == MAX_KEYS):
+        number = key_number(text, words, start, stop, keys, known) if stop else int(keys[previous, NEXT])
+        if number == MAX_KEYS:
             status = TOO_MANY
             break
-        if number < 0:
-            number = known
-            keys[known, 0] = start
-            keys[known, 1] = stop
-            known += 1
+        if number == known:
+            keys[number, 0], keys[number, 1], known = start, stop, known + 1
+            out[number, :row] = -1
+        if 0 < stop < value:  # Without a blank after it, the key could be the start of a longer one.
+            keys[previous, NEXT], keys[previous, GAP], keys[previous, GAP_SIZE] = number, gap, value - gap
         if seen >> number & 1:
             status = TWICE
             break
         seen |= 1 << number
-        pairs_out[pairs, 0] = number
-        pairs_out[pairs, 1] = value
-        pairs_out[pairs, 2] = i
-        pairs += 1
-    state[1], state[3], state[5] = known, (pairs if status == GOOD else first), status
+        out[number, row, 0], out[number, row, 1] = value, i
+    state[KNOWN], state[USED], state[STATUS] = known, (seen if status == GOOD else 0), status
     return i
 
 
 @kernel
 def scan(
-    text: Array, json: int, one_line: int, stack: Array, keys: Array, ops_out: Array, pairs_out: Array, state: Array
-) -> None:
-    """Finds the top-level maps with their keys and values, ignoring brackets around them.
+    text: Array,
+    words: Array,
+    ends: Array,
+    json: int,
+    one_line: int,
+    stack: Array,
+    keys: Array,
+    maps_out: Array,
+    spans_out: Array,
+    state: Array,
+) -> int:
+    """Finds the top-level maps and their values, ignoring brackets around them. Returns the keys used, as bits.
 
     It stops when the outputs are full, and resumes when called again.
 
     Parameters
     ----------
-    text: uint8.
+    text, words: see `same_bytes`.
+    ends: int64: the offset of each line feed, and then the length of the text.
     one_line: whether a map that does not end on its first line is UNCLOSED.
     stack: int64, shape (MAX_DEPTH,): scratch space.
-    keys: int64, shape (MAX_KEYS, 2).
-    ops_out: int64, shape (m, 4): start, end, first pair and outcome.
-    pairs_out: int64, shape (k, 3) with k >= MAX_PAIRS: the key's number, and the start and end of the value.
-    state: int64, shape (6,): offset, keys known, operations, pairs, open top-level brackets, scratch. The offset, the
-        keys and the brackets carry over between calls.
+    keys: int64, shape (MAX_KEYS + 1, 5), zero at first. The last row is for the start of a map.
+    maps_out: int64, shape (5, m): start, end, outcome, and first and last line, from 0.
+    spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in each map, or -1.
+    state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call, scratch, open top-level
+        brackets, scratch, and the line.
     """
-    i, ops, end = int(state[0]), 0, len(text)
-    state[3] = 0
+    i, line, end, row, used = int(state[OFFSET]), int(state[LINE]), len(text), 0, 0
     while True:
         i = skip_blank(text, i, end, json)
-        if i >= end or ops == len(ops_out) or state[3] + MAX_PAIRS > len(pairs_out):
+        if i >= end or row == maps_out.shape[1]:
             break
         c = text[i]
-        if c == 91 or c == 40:
-            state[4] += 1
-            i += 1
-        elif c == 93 or c == 41:
-            state[4] -= 1
+        if c == 91 or c == 40 or c == 93 or c == 41:
+            state[OPEN] += 1 if c == 91 or c == 40 else -1
             i += 1
         elif c == 35 and not json and i + 1 < end and text[i + 1] == 95:
             i = skip_form(text, i + 2, end, json, stack)
-            i = i if i >= 0 else line_end(text, ~i)
+            if i < 0:
+                line = line_at(ends, line, ~i)
+                i = ends[line]
         elif c == 35 and not json:
             i = skip_atom(text, i, end, json)
         else:
-            ops_out[ops, 0] = i
-            ops_out[ops, 2] = state[3]
+            line = line_at(ends, line, i)
+            maps_out[0, row], maps_out[3, row] = i, line
+            state[MAPS], state[USED], state[STATUS] = row, 0, NO_MAP
             if c == 123:
-                i = scan_map(text, i, line_end(text, i) if one_line else end, json, stack, keys, pairs_out, state)
-            else:
-                state[5] = NO_MAP
-            i = line_end(text, i) if state[5] > UNUSUAL else i
-            ops_out[ops, 1] = i
-            ops_out[ops, 3] = state[5]
-            ops += 1
-    state[0], state[2] = i, ops
+                i = scan_map(text, words, i, ends[line] if one_line else end, json, stack, keys, spans_out, state)
+            i = ends[line_at(ends, line, i)] if state[STATUS] > UNUSUAL else i
+            maps_out[1, row], maps_out[2, row], maps_out[4, row] = i, state[STATUS], line_at(ends, line, i - 1)
+            for number in range(state[KNOWN]):
+                if not state[USED] >> number & 1:
+                    spans_out[number, row, 0] = spans_out[number, row, 1] = -1
+            row, used = row + 1, used | state[USED]
+    state[OFFSET], state[MAPS], state[LINE] = i, row, line
+    return used
+
+
+@kernel
+def line_at(ends: Array, line: int, i: int) -> int:
+    """The line that has the offset `i`, which is not before `line`."""
+    while ends[line] < i:
+        line += 1
+    return line
+
+
+@kernel
+def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
+    """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64 bits, and its value."""
+    first, number = start + int(text[start] == 45), 0
+    if first >= end or end - first > (18 if text[first] == 57 else 19) or (text[first] == 48 and end - start > 1):
+        return False, 0
+    for i in range(first, end):
+        digit = int(text[i & UNSIGNED]) - 48
+        if digit < 0 or digit > 9:
+            return False, 0
+        number = number * 10 + digit
+    return True, (-number if first > start else number)
 
 
 @kernel
 def integer(text: Array, start: int, end: int) -> bool:
-    """Whether the bytes are a JSON integer with at most 18 digits."""
-    i = start + 1 if text[start] == 45 else start
-    if i >= end or end - i > 18 or (text[i] == 48 and (end - i > 1 or i > start)):
-        return False
-    while i < end:
-        if text[i] < 48 or text[i] > 57:
-            return False
-        i += 1
-    return True
+    """Whether the bytes are such an integer."""
+    return integer_at(text, start, end)[0]
 
 
 @kernel
-def plain_string(text: Array, start: int, end: int) -> bool:
-    """Whether a string has no escapes and needs none in JSON."""
+def short_fraction(text: Array, start: int, end: int) -> bool:
+    """Whether the bytes are a float as Python writes it: at most 15 digits, no final zero, and at least 0.0001."""
+    first = start + 1 if text[start] == 45 else start
+    point = first
+    while point < end and text[point] != 46:
+        point += 1
+    if end - first > 16 or point + 1 >= end or point == first or text[end - 1] == 48 or text[first] == 45:
+        return False
+    zeros = 0
+    for i in range(point + 1, end):
+        if text[i] < 48 or text[i] > 57:
+            return False
+        zeros += int(text[i] == 48 and zeros == i - point - 1)
+    return integer(text, first, point) and (text[first] != 48 or zeros < 4)
+
+
+@kernel
+def symbol(text: Array, start: int, end: int) -> bool:
+    """Whether an atom is certainly a symbol: a letter, and then letters, digits or ordinary punctuation."""
     i = start
-    while i < end and text[i] >= 32 and text[i] != 92:
+    while i < end and (97 <= text[i] | 32 <= 122 or (i > start and (33 <= text[i] <= 63 or text[i] == 95))):
         i += 1
     return i == end
+
+
+@kernel
+def escapes(text: Array, start: int, end: int) -> int:
+    """Counts the escapes in a string, or returns -1 unless canonical JSON spells all of its characters like this."""
+    i, count = start, 0
+    while i < end:
+        c = text[i & UNSIGNED]
+        if c == 92:
+            c = text[i + 1] if i + 1 < end else 0
+            if c != 34 and c != 92 and c != 110 and c != 114 and c != 116:
+                return -1
+            i, count = i + 1, count + 1
+        elif c < 32:
+            return -1
+        i += 1
+    return count
 
 
 @kernel
 def write(text: Array, start: int, end: int, out: Array, o: int) -> int:
     """Copies bytes, and returns the offset after them in `out`."""
     for i in range(start, end):
-        out[o] = text[i]
+        out[o & UNSIGNED] = text[i & UNSIGNED]
         o += 1
     return o
 
@@ -298,57 +379,132 @@ def word(text: Array, start: int, end: int, json: int) -> int:
 
 
 @kernel
+def gather(text: Array, spans: Array, out: Array, ends_out: Array) -> None:
+    """Copies ranges of bytes one after another. spans: int64, shape (n, 2). ends_out: int64: where each one ends."""
+    o = 0
+    for row in range(len(spans)):
+        o = write(text, spans[row, 0], spans[row, 1], out, o)
+        ends_out[row] = o
+
+
+@kernel
+def write_quoted(text: Array, start: int, end: int, out: Array, o: int) -> int:
+    """Copies bytes between quotation marks."""
+    out[o] = 34
+    o = write(text, start, end, out, o + 1)
+    out[o] = 34
+    return o + 1
+
+
+@kernel
 def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int) -> int:
-    """Writes an atom or a string as JSON. Returns the new offset, or -1 if it is unusual."""
+    """Writes an integer, word, keyword or string without escapes as JSON. Returns the new offset, or else -1."""
     c = text[start]
-    if c == 34:
-        return write(text, start, end, out, o) if plain_string(text, start, end) else -1
     if c == 58 and not json:
-        if end - start < 2 or text[start + 1] == 58 or not plain_string(text, start, end):
-            return -1
-        out[o] = 34
-        o = write(text, start + 1, end, out, o + 1)
-        out[o] = 34
-        return o + 1
-    if integer(text, start, end):
-        return write(text, start, end, out, o)
+        plain = end - start > 1 and text[start + 1] != 58 and escapes(text, start, end) == 0
+        return write_quoted(text, start + 1, end, out, o) if plain else -1
     which = word(text, start, end, json)
     if which == 1:
         out[o], out[o + 1], out[o + 2], out[o + 3] = 110, 117, 108, 108
         return o + 4
-    return write(text, start, end, out, o) if which else -1
+    plain = escapes(text, start, end) == 0 if c == 34 else which > 0 or integer(text, start, end)
+    return write(text, start, end, out, o) if plain else -1
 
 
 @kernel
-def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int, stack: Array) -> int:
-    """Writes one value as canonical JSON at offset `o`. Returns the new offset, or -1 if it is unusual."""
-    i, depth, comma = start, 0, False
-    while i < end:
+def compare(out: Array, a: int, a_end: int, b: int, b_end: int, by_key: int) -> int:
+    """Compares two members by their bytes, or by the strings that they start with. Returns a negative for less."""
+    k = by_key
+    while True:
+        x = -1 if a + k == a_end or (by_key and out[a + k] == 34) else int(out[a + k])
+        y = -1 if b + k == b_end or (by_key and out[b + k] == 34) else int(out[b + k])
+        if x != y or x < 0:
+            return x - y
+        k += 1
+
+
+@kernel
+def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key: int) -> bool:
+    """Sorts the members that start at ``marks[first:last, 0]`` and end at `o`. Returns False if two keys are equal.
+
+    It is a Shell sort, which uses the space after `o`.
+    """
+    begin, gap = marks[first, 0], last - first
+    for k in range(first, last):
+        marks[k, 1] = marks[k + 1, 0] - 1 if k + 1 < last else o
+    while gap > 1:
+        gap = max(1, gap * 5 // 11)
+        for k in range(first + gap, last):
+            start, end, at = marks[k, 0], marks[k, 1], k
+            while at - gap >= first:
+                order = compare(out, marks[at - gap, 0], marks[at - gap, 1], start, end, by_key)
+                if order == 0 and by_key:
+                    return False
+                if order <= 0:
+                    break
+                marks[at, 0], marks[at, 1], at = marks[at - gap, 0], marks[at - gap, 1], at - gap
+            marks[at, 0], marks[at, 1] = start, end
+    at = o
+    for k in range(first, last):
+        at = write(out, marks[k, 0], marks[k, 1], out, at) + 1
+        out[at - 1] = 44
+    write(out, o, at - 1, out, begin)
+    return True
+
+
+@kernel
+def write_value(text: Array, start: int, end: int, json: int, out: Array, o: int, stack: Array, marks: Array) -> int:
+    """Writes one value as canonical JSON at offset `o`. Returns the new offset, or -1 if it is unusual.
+
+    Vectors of plain atoms may be sloppy about brackets and separators. Anything richer must be well-formed.
+    `inside` is the innermost open bracket, `first` its first row of `marks`, and `stack` holds those of the others.
+    """
+    i, depth, inside, first, marked, comma = start, 0, VECTOR, 0, 0, False
+    sloppy, rich = json == JSON, False
+    while True:
         i = skip_blank(text, i, end, json)
         if i >= end:
-            break
-        c = text[i]
-        if c == 93 or c == 41:
-            out[o] = 93
-            o, i, comma, depth = o + 1, i + 1, True, depth - 1
+            return o if depth == 0 and not (sloppy and rich) else -1
+        c = int(text[i])
+        if c == 93 or c == 41 or c == 125:
+            if depth == 0 or inside == VALUE_NEXT or (c == 125) == (inside == VECTOR):
+                return -1
+            if marked - first > 1 and not sort_members(out, o, marks, first, marked, int(inside == KEY_NEXT)):
+                return -1
+            out[o] = 125 if inside == KEY_NEXT else 93
+            o, i, comma, depth, marked = o + 1, i + 1, True, depth - 1, first
+            sloppy |= stack[depth] & 255 != c
+            inside, first = stack[depth] >> 8 & 3, stack[depth] >> 10
             continue
         if comma:
-            out[o] = 44
-            o += 1
-        if c == 91 or (c == 40 and not json):
-            out[o] = 91
-            o, i, comma, depth = o + 1, i + 1, False, depth + 1
+            out[o] = 58 if inside == VALUE_NEXT else 44
+            o, sloppy = o + 1, sloppy or depth == 0
+        is_key = inside == KEY_NEXT
+        if is_key or inside == SET:
+            marks[marked, 0] = o
+            marked += 1
+        inside = VALUE_NEXT if is_key else KEY_NEXT if inside == VALUE_NEXT else inside
+        is_set = c == 35 and not json and i + 1 < end and text[i + 1] == 123
+        if c == 91 or c == 123 or is_set or (c == 40 and not json):
+            if is_key or depth == MAX_DEPTH:
+                return -1
+            stack[depth] = first << 10 | inside << 8 | (125 if is_set else 41 if c == 40 else c + 2)
+            out[o] = 123 if c == 123 else 91
+            inside, first = (SET if is_set else KEY_NEXT if c == 123 else VECTOR), marked
+            o, i, comma, depth, rich = o + 1, i + 1 + is_set, False, depth + 1, rich or inside != VECTOR
             continue
-        if c == 123 or c == 125 or c == 35 or c == 92 or c == 40:
-            return -1
         stop = skip_string(text, i, end) if c == 34 else skip_atom(text, i, end, json)
         if stop < 0:
             return -1
-        o = write_atom(text, i, stop, json, out, o)
-        if o < 0:
+        written = write_atom(text, i, stop, json, out, o)
+        rich |= written < 0
+        if not json and (symbol(text, i, stop) if written < 0 else is_key and integer(text, i, stop)):
+            written = write_quoted(text, i, stop, out, o)
+        elif written < 0 and not is_key and (escapes(text, i, stop) > 0 if c == 34 else short_fraction(text, i, stop)):
+            written = write(text, i, stop, out, o)
+        if written < 0 or (is_key and out[o] != 34):
             return -1
-        i, comma = stop, True
-    return o if depth == 0 else -1
+        o, i, comma = written, stop, True
 
 
 @kernel
@@ -356,39 +512,41 @@ def canonical(
     text: Array,
     json: int,
     spans: Array,
+    as_numbers: int,
     kind_out: Array,
     number_out: Array,
     bytes_out: Array,
     ends_out: Array,
     stack: Array,
+    marks: Array,
 ) -> int:
-    """Converts values to canonical JSON. Returns how many are TEXT, or -1 if `bytes_out` is too small.
+    """Converts values to canonical JSON. Returns how many are TEXT.
 
     Parameters
     ----------
     spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative start means NULL.
+    as_numbers: whether integers are INTEGER and not TEXT.
     kind_out: int8, shape (n,): NULL, INTEGER, TEXT or OTHER.
-    number_out: int64, shape (n,): the value of each INTEGER.
-    bytes_out: uint8. Three bytes per input byte, plus 4, are always enough.
+    number_out: int64, shape (n,): the value of each INTEGER, and else 0.
+    bytes_out: uint8, with three bytes for each byte of input, as many again for the longest value, and 8 more.
     ends_out: int64, shape (n,): where the k-th TEXT ends in `bytes_out`.
+    marks: int64, shape (m, 2): scratch space, with a row for each byte of the longest value.
     """
     o, texts = 0, 0
     for row in range(len(spans)):
         start, end = spans[row, 0], spans[row, 1]
-        kind_out[row] = NULL
+        kind_out[row], number_out[row] = NULL, 0
         if start < 0:
             continue
-        if integer(text, start, end):
-            negative = text[start] == 45
-            number = np.int64(0)
-            for i in range(start + 1 if negative else start, end):
-                number = number * 10 + (np.int64(text[i]) - 48)
-            number_out[row] = -number if negative else number
-            kind_out[row] = INTEGER
+        is_integer, number = integer_at(text, start, end)
+        if as_numbers and is_integer:
+            kind_out[row], number_out[row] = INTEGER, number
         elif word(text, start, end, json) != 1:
-            if o + 3 * (end - start) + 4 > len(bytes_out):
-                return -1
-            written = write_value(text, start, end, json, bytes_out, o, stack)
+            is_keyword = text[start] == 58 and not json and skip_atom(text, start, end, json) == end
+            if is_keyword:
+                written = write_atom(text, start, end, json, bytes_out, o)
+            else:
+                written = write_value(text, start, end, json, bytes_out, o, stack, marks)
             kind_out[row] = OTHER if written < 0 else TEXT
             if written >= 0:
                 o = written
@@ -412,7 +570,7 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
             return count
         if count == most or (text[i] == 35 and text[i + 1] == 95):
             return -1
-        stop = skip_form(text, i, end - 1, json, stack)
+        stop = skip_atom(text, i, end - 1, json) if is_plain(text[i]) else skip_form(text, i, end - 1, json, stack)
         if stop < 0:
             return -1
         out[at + count, 0] = i
@@ -424,13 +582,13 @@ def elements(text: Array, start: int, end: int, json: int, out: Array, at: int, 
 def members(text: Array, json: int, spans: Array, count_out: Array, parts_out: Array, stack: Array) -> None:
     """Splits each value that is a vector of at most three elements. Other and missing values get the count -1.
 
-    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (n, 3, 2): the elements' spans, or -1.
+    spans: int64, shape (n, 2). count_out: shape (n,). parts_out: shape (3 * n, 2): the elements' spans, or -1.
     """
     for row in range(len(spans)):
         start, end = spans[row, 0], spans[row, 1]
-        count_out[row] = elements(text, start, end, json, parts_out[row], 0, 3, stack) if start >= 0 else -1
+        count_out[row] = elements(text, start, end, json, parts_out, 3 * row, 3, stack) if start >= 0 else -1
         for k in range(max(count_out[row], 0), 3):
-            parts_out[row, k, 0] = parts_out[row, k, 1] = -1
+            parts_out[3 * row + k, 0] = parts_out[3 * row + k, 1] = -1
 
 
 @kernel
@@ -453,7 +611,7 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
     ----------
     spans: int64, shape (n, 2).
     count_out: int64, shape (n,): the number of micro-operations in each value; -1 if it is not such a list.
-    parts_out: int64, shape (m, 3, 2): the spans of f, key and value; -1 for a missing value.
+    parts_out: int64, shape (3 * m, 2): the spans of each f, key and value; -1 for a missing value.
     """
     total = 0
     for row in range(len(spans)):
@@ -466,15 +624,31 @@ def micro_operations(text: Array, json: int, spans: Array, count_out: Array, par
             i = skip_blank(text, i, end, json)
             if i >= end - 1:
                 break
-            if total + count == len(parts_out):
+            at = 3 * (total + count)
+            if at == len(parts_out):
                 return ~total
             stop = skip_form(text, i, end - 1, json, stack)
-            parts = elements(text, i, stop, json, parts_out[total + count], 0, 3, stack) if stop > 0 else -1
-            named = parts >= 2 and text[parts_out[total + count, 0, 0]] == (34 if json else 58)
+            parts = elements(text, i, stop, json, parts_out, at, 3, stack) if stop > 0 else -1
+            named = parts >= 2 and text[parts_out[at, 0]] == (34 if json else 58)
             if parts == 2:
-                parts_out[total + count, 2, 0] = parts_out[total + count, 2, 1] = -1
+                parts_out[at + 2, 0] = parts_out[at + 2, 1] = -1
             i, count = stop, (count + 1 if named else -1)
         if count >= 0:
             count_out[row] = count
             total += count
     return total
+
+
+@kernel
+def keys_agree(process: Array, invoke: Array, present: Array, key: Array, open_row: Array) -> bool:
+    """Whether each completion has the key of the invocation before it in its process, among the rows with a value.
+
+    open_row: int64, -1 on entry, with an entry for each process and one for the code -1.
+    """
+    for row in range(len(process)):
+        if present[row]:
+            before = open_row[process[row] + 1]
+            if before >= 0 and not invoke[row] and key[before] != key[row]:
+                return False
+            open_row[process[row] + 1] = row if invoke[row] else -1
+    return True

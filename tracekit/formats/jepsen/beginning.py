@@ -12,7 +12,7 @@ from enum import Enum, auto
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.formats.accounting import Ledger
 from tracekit.history.models.choice import Choice, choose, recorded_functions
@@ -49,8 +49,10 @@ def find_ellipses(rejects: Ledger, operations: Int64) -> Int64:
     """Ignores all ellipses, and returns the lines of those between operations. operations: their lines."""
     if len(operations) == len(rejects.status):
         return operations[:0]
-    others = np.setdiff1d(np.arange(len(rejects.status)), operations - rejects.offset)
-    lines = others[numbers_of(pc.match_substring_regex(rejects.texts.take(others), ELLIPSIS))] + rejects.offset
+    is_other = np.ones(len(rejects.status), np.bool_)
+    is_other[operations - rejects.offset] = False
+    others = np.flatnonzero(is_other)
+    lines = others[numbers_of(pc.match_substring_regex(rejects.take(others), ELLIPSIS))] + rejects.offset
     rejects.ignore(lines)
     return rejects.line_of(lines[(lines > operations.min(initial=NEVER)) & (lines < operations.max(initial=0))])
 
@@ -243,6 +245,8 @@ def with_fresh_keys(trace: Trace) -> Trace:
     key, value, index = _split_keys(trace), trace.get("value"), trace.get("index")
     if key is None or value is None or (index and index.values.min() > 0):
         return trace
+    if index and index.valid is None and not _may_have_early_values(trace, key, value, index):
+        return trace
     operations = operations_of(trace)
     if not recorded_functions(operations) <= REGISTER_CALLS or not _is_whole(operations, key):
         return trace
@@ -256,6 +260,20 @@ def with_fresh_keys(trace: Trace) -> Trace:
     evidence = "jepsen.independent starts every key anew, and the test is recorded from its first key on"
     guess = Guess(Assumed.INITIAL_VALUE, "initial value: nil", evidence, f"--model {MODEL}")
     return replace(trace, run=replace(trace.run, model=MODEL), inferred=(*trace.inferred, guess))
+
+
+def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Column) -> bool:
+    """Whether different values are returned before their key's first write or cas is invoked. O(n).
+
+    `with_fresh_keys` needs that, and this answer does not need the calls to be paired with their responses.
+    """
+    f, (distinct, keys) = trace.get("f"), factorize(key.values)
+    assert f is not None, "the calls were recorded"
+    changes = np.flatnonzero(trace.is_kind(Kind.INVOKE) & f.present & (f.values != f.code("read")) & key.present)
+    first_change = np.full(len(distinct), NEVER)
+    np.minimum.at(first_change, keys[changes], index.values[changes])
+    early = value.values[trace.is_kind(Kind.OK) & value.present & (index.values < first_change[keys])]
+    return bool((early != early[:1]).any())
 
 
 def _is_whole(operations: Operations, key: Column) -> bool:

@@ -21,11 +21,12 @@ from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipse
 from tracekit.formats.jepsen.kafka import as_partitions
 from tracekit.formats.jepsen.operations import operation_columns
 from tracekit.formats.jepsen.order import real_time
-from tracekit.formats.jepsen.pasted import Pasted, as_selection, find_pasted, has_operations
-from tracekit.formats.jepsen.scan import NO_MAP, REASONS, Maps, is_json, scan, with_plain_spaces
+from tracekit.formats.jepsen.pasted import MAX_BYTES, Pasted, as_selection, find_pasted, has_operations
+from tracekit.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
-from tracekit.formats.jepsen.values import without
+from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, coded, constant, first_line, read_bytes, wrong_format
+from tracekit.kernels.edn import NO_MAP
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
@@ -38,15 +39,16 @@ KINDS = ("invoke", "ok", "fail", "info")
 BETWEEN = r"^(?:[\s,()\[\]]|;[^\n]*|#[A-Za-z]\w*[./][\w./-]+)*$"
 """Matches what may be between operations: brackets, comments and tags."""
 CLUES = Clues(suspect=r'[:"](?:type|process|value|index|time|f|invoke|ok|fail|info)\b|\}[\s\],]*$')
+MAX_GROWTH = 3
+"""A file is less than this many times as long as its text in UTF-8."""
 _BEFORE = re.compile(rb"(?:\xef\xbb\xbf)?(?:[\s,(\[]|;[^\n]*\n|#[\w./-]+)*\{")
-_TYPE = re.compile(rb':type\s+:(?:invoke|ok|fail|info)\b|"type"\s*:\s*"(?:invoke|ok|fail|info)"')
 _PROCESS = re.compile(rb':(?:process|value|f)\s|"process"\s*:\s*["\d-]')
 
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the text starts with operations, or has some among other text."""
     head = with_plain_spaces(head)
-    return all((_BEFORE.match(head), _TYPE.search(head), _PROCESS.search(head))) or has_operations(head)
+    return all((_BEFORE.match(head), TYPE.search(head), _PROCESS.search(head))) or has_operations(head)
 
 
 class _Rows:
@@ -55,7 +57,10 @@ class _Rows:
     def __init__(self, maps: Maps, rejects: Ledger) -> None:
         self.maps = maps
         self.rejects = rejects
-        self.lines = rejects.in_ranges(maps.spans, BETWEEN)
+        if maps.whole_text.lines > 1 and (maps.lines[1:] > maps.last_lines[:-1]).all():
+            self.lines = rejects.in_lines(maps.lines, maps.last_lines, BETWEEN)
+        else:
+            self.lines = rejects.in_ranges(maps.spans(), BETWEEN)
         self.usable = np.ones(len(self.lines), np.bool_)
 
     def skip(self, rows: Bool | list[int], reason: str) -> None:
@@ -67,7 +72,7 @@ class _Rows:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's history. O(bytes); a million operations take seconds.
+    """Reads the file's history. O(bytes).
 
     If a process is not a number and never invokes anything, its operations become fault events of the pseudo-process
     `nemesis`, with their `f` as `name`. Keys that the schema does not know are kept as columns.
@@ -81,9 +86,8 @@ def read(path: Path) -> list[Trace]:
 
 def _read(path: Path, apart: bool) -> Trace:
     """Reads the history. apart: see `_clients`."""
-    data = with_plain_spaces(read_bytes(path))
-    maps, pasted = _scan(path, data)
-    rejects = Ledger(path.name, NAME, maps.source.data)
+    maps, pasted = _scan(path)
+    rejects = Ledger(path.name, NAME, maps.whole_text)
     rows = _Rows(maps, rejects)
     for status, reason in REASONS.items():
         rows.skip(maps.status == status, reason)
@@ -96,55 +100,57 @@ def _read(path: Path, apart: bool) -> Trace:
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
     rows.skip(~known[kind.values], "the operation's type is none of invoke, ok, fail, info")
     if not rows.usable.any():
-        raise wrong_format(path, NAME, first_line(data), f"operations such as  {EXAMPLE}")
+        raise wrong_format(
+            path, NAME, first_line(with_plain_spaces(read_bytes(path))), f"operations such as  {EXAMPLE}"
+        )
     columns, inferred = _columns(path, maps, rows, _clients(path, process, kind, rows, apart) if anonymous else process)
     if anonymous and not apart:
         inferred += (_guess_clients(path, bool(invoke.any())),)
-    if maps.open > _brackets_of_other_output(maps):
+    if maps.open > 0:
         rejects.add(len(rejects.status) + 1, "the list of operations is not closed: its end may be missing")
-    kept = np.flatnonzero(rows.usable)
-    if pasted and pasted.are_cited and isinstance(index := columns.get("index"), Column):
-        kept = kept[order_by(index.values[kept])]
-    always_kept = {"value"} & maps.kept.keys()  # nil is a result too
-    columns = {
-        name: column.take(kept) for name, column in columns.items() if name in always_kept or column.present[kept].any()
-    }
+    lines, always_kept = rows.lines, {"value"} if maps.has_values else set()  # nil is a result too
+    if (pasted and pasted.are_cited) or not rows.usable.all():
+        kept = np.flatnonzero(rows.usable)
+        if pasted and pasted.are_cited and isinstance(index := columns.get("index"), Column):
+            kept = kept[order_by(index.values[kept])]
+        lines = lines[kept]
+        for name in columns:
+            columns[name] = columns[name].take(kept)
+    columns = {name: column for name, column in columns.items() if name in always_kept or column.present.any()}
     trace = assemble(columns, at=str(path), path=str(path), inferred=inferred)
-    ellipses = find_ellipses(rejects, rows.lines[kept])
-    trace = real_time(rejects.close(trace, CLUES, rows=rows.lines[kept]))
+    ellipses = find_ellipses(rejects, lines)
+    trace = real_time(rejects.close(trace, CLUES, rows=lines))
+    text = maps.whole_text
+    del maps, rows, rejects  # What follows may need as much memory as an analysis.
+    text.release()
     trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
     if pasted and pasted.are_cited:
         return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
     return with_test(trace, path, pasted.test if pasted else None)
 
 
-def _scan(path: Path, data: bytes) -> tuple[Maps, Pasted | None]:
+def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     """Scans the maps of a history, or else the operations among other text."""
-    maps = scan(data, is_json(data), keep=("value",))
+    maps = scan(Text(path))
+    maps.whole_text.release()
     is_operation = maps.names("type").present & (maps.status == 0)
-    if maps.source.json or is_operation.all() or (pasted := find_pasted(path, data, CLUES.suspect)) is None:
+    if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
-    found = scan(pasted.data, False, keep=("value",))
+    data = with_plain_spaces(read_bytes(path))
+    if (pasted := find_pasted(path, data, CLUES.suspect)) is None:
+        return maps, None
+    found = scan(Text(path, pasted.data), as_json=False)
     gain = np.count_nonzero(found.names("type").present & (found.status == 0)) - np.count_nonzero(is_operation)
-    is_confused = maps.open > _brackets_of_other_output(maps) or not (is_operation | (maps.status == NO_MAP)).all()
+    is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
     is_better = gain > 0 or pasted.are_cited or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
     return (found, pasted) if is_better else (maps, None)
-
-
-def _brackets_of_other_output(maps: Maps) -> int:
-    """Counts the brackets that only seem to open the list, because they start a line such as ``[INFO] ready``."""
-    data, opened = maps.source.data, 0
-    for start, end in maps.spans[maps.status == NO_MAP].tolist() if maps.open > 0 else ():
-        before = data[data.rfind(b"\n", 0, start) + 1 : start]
-        opened += before.strip() in (b"[", b"(") and b"{" not in data[start:end]
-    return opened
 
 
 def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
     """Ignores the lines of the forms that ``#_`` discards."""
     if not len(marked := rejects.unexplained("#_")):
         return
-    starts = np.append(maps.lines(), len(rejects.status) + 1)
+    starts = np.append(maps.lines, len(rejects.status) + 1)
     for line in marked.tolist():
         rejects.ignore(range(line, line + 1 if rejects.places is not None else starts[np.searchsorted(starts, line)]))
 
@@ -153,10 +159,10 @@ def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict
     """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
     kind, f = maps.names("type"), maps.names("f")
     fault, inferred = _faults(process, kind, f, rows.usable)
-    spans = without(maps.kept.get("value", np.full((len(process), 2), -1, np.int64)), ~rows.usable)
+    maps.values[~rows.usable] = -1
     key = maps.columns["key"].key() if "key" in maps.columns else None
     columns, guesses = operation_columns(
-        maps.source, spans, process=process, kind=kind, f=f, key=key, fault=fault, bad=maps.bad.setdefault
+        maps.source, maps.values, process=process, kind=kind, f=f, key=key, fault=fault, bad=maps.bad.setdefault
     )
     columns["source"], columns["line"] = constant(path.name, len(process)), Column(rows.rejects.line_of(rows.lines))
     rows.skip(list(maps.bad), f"a value that is not {'JSON' if maps.source.json else 'EDN'}")

@@ -16,7 +16,8 @@ import orjson
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.statements import Assumed
-from tracekit.formats.jepsen.json_columns import Source
+from tracekit.formats.jepsen.values import starts_like
+from tracekit.formats.json_columns import Source
 from tracekit.formats.json_fields import MALFORMED, natural
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.history.operations import Outcome, operations_of
@@ -37,8 +38,8 @@ CLAIMS = tuple(f"partition.{name}" for name in ("one-record", "durability", "ord
 
 def is_kafka(source: Source, spans: Int64, f: Column) -> bool:
     """Whether the first send, poll or transaction is a list of this workload's steps."""
-    rows = f.present & isin(f.values, [f.code(name) for name in CALLS]) & (spans[:, 0] >= 0)
-    return any(FIRST_STEP.match(source.data, start) for start in spans[rows, 0][:1].tolist())
+    rows = f.present & isin(f.values, [f.code(name) for name in CALLS])
+    return starts_like(FIRST_STEP, source, spans, rows)
 
 
 def as_partitions(history: Trace, ellipses: Int64) -> Trace:

@@ -14,11 +14,11 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
-from tracekit.formats.jepsen.json_columns import Source
 from tracekit.formats.jepsen.kafka import as_partitions
 from tracekit.formats.jepsen.operations import operation_columns
-from tracekit.formats.jepsen.scan import BYTES_PER_STEP, canonical_edn, with_plain_spaces
+from tracekit.formats.jepsen.scan import canonical_edn, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
+from tracekit.formats.json_columns import BYTES_PER_STEP, Source
 from tracekit.formats.matches import find_all, texts_at
 from tracekit.formats.text import Clues, coded, constant, first_line, offsets_of, read_bytes, wrong_format
 from tracekit.kernels.engine import kernels

@@ -8,9 +8,9 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
-from tracekit.formats.jepsen.json_columns import Bad, JsonColumn, Source
 from tracekit.formats.jepsen.kafka import is_kafka
 from tracekit.formats.jepsen.values import independent, pair_values, transactions, without
+from tracekit.formats.json_columns import Bad, JsonColumn, Source
 from tracekit.formats.text import coded
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import Guess
@@ -30,13 +30,13 @@ def operation_columns(
     _reject_shortened(source.data, client, bad)
     columns: dict[str, AnyColumn] = {"f": f}
     inferred: tuple[str, ...] = ()
-    new = np.full_like(client, -1)
+    split = None
     if not is_kafka(source, client, f):
         transactional, have = transactions(source, client, f, bad)
         columns |= transactional
         client = without(client, have)
         if not have.any() and key is None and (split := independent(source, client, f, process.values, invoke)):
-            key, client, new = JsonColumn.of(source, split[0], bad).key(), *split[1:]
+            key = split.key
             evidence = "as jepsen.independent writes them"
             inferred = (
                 Guess(
@@ -49,8 +49,11 @@ def operation_columns(
             )
     if key is not None:
         columns["key"] = key
-    values, others = (JsonColumn.of(source, part, bad).column() for part in (client, new))
-    columns["value"] = pair_values(values, others, new[:, 0] >= 0)
+    if split:
+        values, new = (column.report(bad) for column in (split.values, split.new))
+        columns["value"] = pair_values(values.column(), new, split.has_new)
+    else:
+        columns["value"] = JsonColumn.of(source, client, bad).column()
     if fault.any():
         columns["nemesis.value"] = JsonColumn.of(source, without(spans, ~fault), bad).column()
         columns["name"], columns["f"] = _only(f, fault), _only(columns["f"], ~fault)
@@ -58,9 +61,9 @@ def operation_columns(
     return columns, inferred
 
 
-def _reject_shortened(data: bytes, spans: Int64, bad: Bad) -> None:
+def _reject_shortened(data: bytes | bytearray, spans: Int64, bad: Bad) -> None:
     """Rejects values such as ``[1 2 ... 9]``, whose ellipsis would be read as an element."""
-    if b"..." not in data and "…".encode() not in data:
+    if not any(dots[:1] in data and dots in data for dots in (b"...", "…".encode())):  # One byte is found fastest.
         return
     rows = np.flatnonzero(spans[:, 0] >= 0)
     places = np.array([match.start() for match in SHORTENED.finditer(data)], np.int64)

@@ -4,29 +4,32 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
-from dataclasses import dataclass, field
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import chain
+from typing import Any, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int8, Int64
+from tracekit.base.threads import parallel_stream
 from tracekit.formats import edn
-from tracekit.formats.jepsen.json_columns import JsonColumn, Source
-from tracekit.formats.text import offsets_of
+from tracekit.formats.json_columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
+from tracekit.formats.pieces import Piece, Text
 from tracekit.history.canonical import json_text
-from tracekit.kernels.engine import kernels
+from tracekit.kernels.edn import GOOD, KNOWN, MAPS, MAX_KEYS, NO_MAP, OFFSET, OPEN, TOO_MANY, UNUSUAL
+from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column
 
-BYTES_PER_STEP = 4
-"""Scanning this many bytes costs about as much as one event does in other kernels."""
-OPERATIONS, PAIRS = 1 << 16, 1 << 19
-"""The maximum numbers of operations and of key-value pairs in a batch."""
+OPERATIONS = 1 << 16
+"""The maximum number of operations in a batch."""
+LOOK_BACK = 1000
+"""The end of a piece is looked for among this many lines."""
 
 MEANINGFUL = ("type", "process", "f", "key", "index", "time")
 """Other keys, such as an exception, may hold whatever Clojure prints. If that is not EDN, it is kept as a string."""
 
-UNUSUAL, NO_MAP = 1, 2
 REASONS = {
     UNUSUAL: "a key that is no string",
     NO_MAP: "not an operation (a map)",
@@ -36,42 +39,126 @@ REASONS = {
     6: "more keys than any history has",
 }
 _JSON_MAP = re.compile(rb'\{\s*(?:\}|"[^"\\]*(?:\\.[^"\\]*)*"\s*:\s*(?:["\[{\-0-9]|true|false|null))')
+TYPE = re.compile(rb':type\s+:(?:invoke|ok|fail|info)\b|"type"\s*:\s*"(?:invoke|ok|fail|info)"')
+_ONE_LINE = re.compile(rb"[ \t]{0,4}(?:#[\w./-]+ ?)?\{.*\},?\s*")
 
 
-@dataclass
+class _Batch(NamedTuple):
+    """Consecutive maps of one piece.
+
+    Attributes
+    ----------
+    spans: shape (n, 2): the byte range of each map in the piece.
+    firsts, lasts: its first and last line in the piece, from 0.
+    parts: by key, as it is written, the converted values.
+    values, sizes: the text of each map's `value` followed by one more byte, and how long that is, or 0.
+    """
+
+    spans: NDArray[Any]
+    status: Int8
+    firsts: NDArray[Any]
+    lasts: NDArray[Any]
+    parts: dict[str, Part]
+    values: Any
+    sizes: NDArray[Any]
+
+
+class _Scanned(NamedTuple):
+    """The maps of one piece. keys: as they are written, in order of appearance. open: see `Maps`."""
+
+    piece: Piece
+    batches: list[_Batch]
+    keys: list[str]
+    open: int
+
+    def count(self, *statuses: int) -> int:
+        return sum(int(np.count_nonzero(batch.status == status)) for batch in self.batches for status in statuses)
+
+
 class Maps:
     """The maps in a text, one per row.
 
     Attributes
     ----------
-    spans: int64, shape (n, 2): the byte range of each map.
     status: shape (n,): 0, or the key in `REASONS` that says why the map is unreadable.
+    lines, last_lines: shape (n,): the lines on which each map starts and ends.
     bad: the rows with an unreadable value, each with the reason.
-    columns: by key, without its colon or quotes.
-    kept: by key, int64, shape (n, 2): the byte ranges of the values that the caller wants unparsed.
-    open: how many brackets around the maps are never closed.
+    columns: by key, without its colon or quotes, except for `value`.
+    source, values: a text of nothing but those values, and their byte ranges in it, shape (n, 2), or -1. They stay
+        unparsed, because only the whole history shows what they mean.
+    open: how many brackets around the maps are never closed, without those that start a line such as ``[INFO] ready``.
     """
 
-    source: Source
-    spans: Int64
-    status: Int64
-    columns: dict[str, JsonColumn]
-    kept: dict[str, Int64]
-    open: int
-    bad: dict[int, str] = field(default_factory=dict)
+    def __init__(self, text: Text, pieces: Iterable[_Scanned], source: Callable[[bytearray], Source]) -> None:
+        self.whole_text, self.open, self.bad = text, 0, dict[int, str]()
+        names: dict[str, str] = {}
+        self._spans: list[tuple[int, int, NDArray[Any]]] = []
+        batches: list[tuple[int, _Batch]] = []
+        values, offset = bytearray(), 0
+        for piece, own, keys, opened in pieces:
+            for key in keys:
+                if key not in names and len(names) < MAX_KEYS:
+                    names[key] = _name(key, list(names.values()))
+            for batch in own:
+                for key in batch.parts.keys() - names.keys():
+                    batch.status[batch.parts[key].kind != 0] = TOO_MANY
+                values += memoryview(batch.values)
+                batches.append((piece.line, batch._replace(values=None)))
+                self._spans.append((piece.number, offset, batch.spans))
+            self.open, offset = self.open + opened, offset + len(piece.data)
+        self.source = source(values)
+        self.status = np.concatenate([batch.status for _, batch in batches])
+        self.lines = _shifted([(line, batch.firsts) for line, batch in batches])
+        is_long = any(not np.array_equal(batch.firsts, batch.lasts) for _, batch in batches)
+        self.last_lines = _shifted([(line, batch.lasts) for line, batch in batches]) if is_long else self.lines
+        self.values = _ranges(np.concatenate([batch.sizes for _, batch in batches]))
+        self.columns = {
+            name: JsonColumn([b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]).report(self._note)
+            for key, name in names.items()
+            if any(key in batch.parts for _, batch in batches)
+        }
+        self.has_values = self.columns.pop("value", None) is not None
+        self._names: dict[str, Column] = {}
+
+    def _note(self, row: int, reason: str) -> None:
+        self.bad.setdefault(row, reason)
 
     def names(self, key: str) -> Column:
         """Returns a key's values as plain strings. All are absent if no map has the key."""
-        return self.columns.get(key, JsonColumn(len(self.status))).names()
+        if key not in self._names:
+            self._names[key] = self.columns.get(key, JsonColumn([Part.absent(len(self.status))])).names()
+        return self._names[key]
+
+    def spans(self) -> Int64:
+        """Returns the byte range of each map in the whole text, shape (n, 2)."""
+        return _shifted([(offset, spans) for _, offset, spans in self._spans])
 
     def text(self, row: int) -> str:
         """Returns the source text of one map."""
-        return self.source.text(int(self.spans[row, 0]), int(self.spans[row, 1]))
+        for number, _, spans in self._spans:
+            if row < len(spans):
+                return self.whole_text.piece(number).data[slice(*spans[row])].decode("utf-8", "replace")
+            row -= len(spans)
+        raise IndexError(row)
 
-    def lines(self) -> Int64:
-        """Returns the line on which each map starts."""
-        feeds = offsets_of(b"\n", self.source.data)
-        return np.searchsorted(feeds, self.spans[:, 0]) + 1
+
+def _shifted(parts: Sequence[tuple[int, NDArray[Any]]]) -> Int64:
+    """Concatenates arrays, and adds a number to each."""
+    joined, start = np.concatenate([numbers for _, numbers in parts], dtype=np.int64), 0
+    for shift, numbers in parts:
+        joined[start : start + len(numbers)] += shift
+        start += len(numbers)
+    return joined
+
+
+def _ranges(sizes: NDArray[Any]) -> Int64:
+    """Returns the byte ranges of values that follow each other, each with one more byte."""
+    spans = np.empty((len(sizes), 2), np.int64)
+    np.cumsum(sizes, out=spans[:, 1])
+    np.subtract(spans[:, 1], sizes, out=spans[:, 0])
+    spans[:, 1] -= 1
+    spans[sizes == 0] = -1
+    return spans
 
 
 def with_plain_spaces(data: bytes) -> bytes:
@@ -85,69 +172,108 @@ def is_json(data: bytes) -> bool:
     return start >= 0 and _JSON_MAP.match(data, start, start + 4096) is not None
 
 
-def scan(data: bytes, as_json: bool, keep: tuple[str, ...]) -> Maps:
-    """Scans all maps. Those that the kernel cannot split are rewritten in a plain form and scanned again."""
-    maps = _scan_lines(data, as_json, keep)
+def scan(text: Text, *, as_json: bool | None = None) -> Maps:
+    """Scans all maps, piece by piece. as_json: by default, the first map decides."""
+    pieces = text.pieces(_between_operations)
+    first = next(pieces)
+    as_json = is_json(with_plain_spaces(first.data)) if as_json is None else as_json
+    kernel = kernels("edn", text.size // BYTES_PER_STEP)
+    source = partial(_source, as_json=as_json, kernel=kernel)
+
+    def scan_piece(piece: Piece) -> _Scanned:
+        scanned = _scan_piece(piece.with_data(with_plain_spaces(piece.data)), source)
+        if scanned.piece is not piece:
+            text.keep(scanned.piece)
+        return scanned
+
+    return Maps(text, parallel_stream(scan_piece, chain([first], pieces)), source)
+
+
+def _source(data: bytes | bytearray, as_json: bool, kernel: Kernels) -> Source:
+    return Source(data, int(as_json), kernel, _canonical_json if as_json else canonical_edn)
+
+
+def _between_operations(data: bytes) -> int:
+    """Returns an offset between two lines that are each a whole operation, so that no map goes on there, or 0.
+
+    A discard of anything but a map may cover such lines, so a piece that has one does not end.
+    """
+    if b"#" in data and re.search(rb"#_(?!\{)", data):
+        return 0
+    end, follows = data.rfind(b"\n") + 1, False
+    for _ in range(LOOK_BACK):
+        start = data.rfind(b"\n", 0, max(end - 1, 0)) + 1
+        is_operation = bool(_ONE_LINE.fullmatch(data, start, end) and TYPE.search(data, start, end))
+        if is_operation and follows:
+            return end
+        end, follows = start, is_operation
+    return 0
+
+
+def _scan_piece(piece: Piece, source: Callable[[bytes], Source]) -> _Scanned:
+    """Scans a piece. The maps that the kernel cannot split are rewritten in a plain form and scanned again."""
+    scanned = _scan_lines(piece, source(piece.data))
     for written in (_to_plain_form, _to_error):
-        if as_json or not (maps.status == UNUSUAL).any():
+        if source(b"").json or not scanned.count(UNUSUAL):
             break
-        maps = _scan_lines(_rewrite_unusual(maps, written), as_json, keep)
-    return maps
+        piece = piece.with_data(_rewrite_unusual(scanned, written))
+        scanned = _scan_lines(piece, source(piece.data))
+    return scanned
 
 
-def _scan_lines(data: bytes, as_json: bool, keep: tuple[str, ...]) -> Maps:
+def _scan_lines(piece: Piece, source: Source) -> _Scanned:
     """Scans one map per line. If some map does not end on its line, tries across lines and keeps the better result."""
-    maps = _scan(data, as_json, keep, one_line=True)
-    if (maps.status > UNUSUAL).any():
-        across = _scan(data, as_json, keep, one_line=False)
-        maps = across if (across.status <= UNUSUAL).sum() > (maps.status <= UNUSUAL).sum() else maps
-    return maps
+    scanned = _scan(piece, source, one_line=True)
+    if any((batch.status > NO_MAP).any() for batch in scanned.batches):
+        across = _scan(piece, source, one_line=False)
+        scanned = across if across.count(GOOD, UNUSUAL) > scanned.count(GOOD, UNUSUAL) else scanned
+    return scanned
 
 
-def _scan(data: bytes, as_json: bool, keep: tuple[str, ...], one_line: bool) -> Maps:
-    kernel = kernels("edn", len(data) // BYTES_PER_STEP)
-    source = Source(data, as_json, kernel, _canonical_json if as_json else canonical_edn)
-    most = data.count(b"{") + data.count(b"\n") + 1
-    maps = Maps(source, np.empty((0, 2), np.int64), np.empty(0, np.int64), {}, {}, 0)
-    keys, state = np.zeros((kernel.MAX_KEYS, 2), np.int64), np.zeros(6, np.int64)
-    operations, pairs = np.empty((min(most, OPERATIONS), 4), np.int64), np.empty((PAIRS, 3), np.int64)
-    names: list[str] = []
-    batches: list[Int64] = []
-    done = 0
-    while True:
-        kernel.scan(source.data, int(as_json), int(one_line), source.stack, keys, operations, pairs, state)
-        scanned = int(state[2])
-        if not scanned:
-            break
-        batches.append(operations[:scanned].copy())
-        for number in range(len(names), int(state[1])):
-            names.append(_name(source.text(int(keys[number, 0]), int(keys[number, 1])), names))
-        _gather(maps, names, operations[:scanned], pairs[: int(state[3])], done, most, keep)
-        done += scanned
-    table = np.concatenate(batches) if batches else np.empty((0, 4), np.int64)
-    maps.spans, maps.status, maps.open = table[:, :2], table[:, 3], int(state[4])
-    for column in maps.columns.values():
-        column.cut(done)
-    maps.kept = {name: spans[:done] for name, spans in maps.kept.items()}
-    return maps
+def _scan(piece: Piece, source: Source, one_line: bool) -> _Scanned:
+    data, ends, stack = piece.data, np.append(piece.feeds, len(piece.data)), source.stack
+    keys, state = np.zeros((MAX_KEYS + 1, 5), np.int64), np.zeros(7, np.int64)
+    rows = min(OPERATIONS, len(ends) + len(data) // 1000)
+    table, spans = np.empty((5, rows), np.int64), np.empty((MAX_KEYS, rows, 2), np.int64)
+    batches: list[_Batch] = []
+    while not batches or state[OFFSET] < len(data):
+        used = source.kernel.scan(
+            data, source.words, ends, source.json, int(one_line), stack, keys, table, spans, state
+        )
+        written = [source.text(*span) for span in keys[: state[KNOWN], :2].tolist()]
+        batches.append(_batch(source, written, used, table[:, : state[MAPS]], spans[:, : state[MAPS]]))
+    return _Scanned(piece, batches, written, int(state[OPEN]) - _brackets_of_other_output(data, batches))
 
 
-def _gather(
-    maps: Maps, names: list[str], operations: Int64, pairs: Int64, done: int, most: int, keep: tuple[str, ...]
-) -> None:
-    """Adds one batch of values to their columns."""
-    ends = np.append(operations[1:, 2], len(pairs))
-    rows = np.repeat(np.arange(done, done + len(operations)), ends - operations[:, 2])
-    for number in np.unique(pairs[:, 0]).tolist():
-        name = names[number]
-        mine = pairs[:, 0] == number
-        if name in keep:
-            spans = maps.kept.setdefault(name, np.full((most, 2), -1, np.int64))
-            spans[rows[mine]] = pairs[mine, 1:]
+def _batch(source: Source, keys: list[str], used: int, table: Int64, spans: Int64) -> _Batch:
+    """Converts what the kernel has found. used: as bits, the keys that some map has."""
+    parts, names, values, sizes = {}, list[str](), b"", np.zeros(table.shape[1], np.int8)
+    for number, key in enumerate(keys):
+        names.append(name := _name(key, names))
+        if not used >> number & 1:
+            continue
+        if name == "value":
+            own = spans[number]
+            own[:, 1] += own[:, 0] >= 0  # An ellipsis is recognised by what follows it.
+            parts[key], sizes = Part.absent(len(own)), narrow(own[:, 1] - own[:, 0])
+            values = source.gather(own).buffers()[2]
         else:
-            column = maps.columns.setdefault(name, JsonColumn(most))
-            is_remark = name not in MEANINGFUL and not maps.source.json
-            column.add(maps.source, pairs[mine, 1:], rows[mine], None if is_remark else maps.bad.setdefault)
+            parts[key] = Part.of(source, spans[number], is_remark=name not in MEANINGFUL and not source.json)
+    status = table[2].astype(np.int8)
+    return _Batch(narrow(table[:2]).T, status, narrow(table[3]), narrow(table[4]), parts, values, sizes)
+
+
+def _brackets_of_other_output(data: bytes, batches: list[_Batch]) -> int:
+    """Counts the brackets that only seem to open the list, because they start a line such as ``[INFO] ready``."""
+    opened = 0
+    for start, end in _spans_of(batches, NO_MAP):
+        before = data[data.rfind(b"\n", 0, start) + 1 : start]
+        opened += before.strip() in (b"[", b"(") and b"{" not in data[start:end]
+    return opened
+
+
+def _spans_of(batches: list[_Batch], status: int) -> Iterator[list[int]]:
+    return chain.from_iterable(batch.spans[batch.status == status].tolist() for batch in batches)
 
 
 def _name(key: str, known: list[str]) -> str:
@@ -163,12 +289,11 @@ def _name(key: str, known: list[str]) -> str:
     return name
 
 
-def _rewrite_unusual(maps: Maps, written: Callable[[str], str]) -> bytes:
+def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
     """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line numbers."""
-    data, parts, end = maps.source.data, [], 0
-    for row in np.flatnonzero(maps.status == UNUSUAL).tolist():
-        start, stop = maps.spans[row].tolist()
-        text = maps.text(row)
+    data, parts, end = scanned.piece.data, [], 0
+    for start, stop in _spans_of(scanned.batches, UNUSUAL):
+        text = data[start:stop].decode("utf-8", "replace")
         parts += [data[end:start], written(text).encode(), b"\n" * text.count("\n")]
         end = stop
     return b"".join([*parts, data[end:]])

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
-from tracekit.formats.jepsen.json_columns import NULL, Bad, JsonColumn, Source
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
+from tracekit.base.threads import parallel_map
+from tracekit.formats.json_columns import Bad, JsonColumn, Part, Source, row_ranges
 from tracekit.formats.text import coded
+from tracekit.kernels.edn import NULL
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 
 NESTED = tuple(b"([{#")
@@ -17,7 +20,9 @@ FIRST_STEP = re.compile(rb'[\[(]\s*\[\s*(?::[rw]|"[rw]")[\s,]')
 
 
 def without(spans: Int64, rows: Bool) -> Int64:
-    """Returns a copy of the ranges in which the given rows are absent."""
+    """Returns the ranges with the given rows absent, as a copy if there are any."""
+    if not rows.any():
+        return spans
     kept = spans.copy()
     kept[rows] = -1
     return kept
@@ -31,22 +36,20 @@ def transactions(source: Source, spans: Int64, f: Column, bad: Bad) -> tuple[dic
     """
     named = f.present & (f.values == f.code("txn")) if f.texts is not None else np.zeros(len(f), np.bool_)
     candidates = (spans[:, 0] >= 0) & (named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any()))
-    counts, parts = np.full(len(spans), -1, np.int64), np.empty((0, 3, 2), np.int64)
-    if candidates.any():
-        counts, parts = _micro_operations(source, without(spans, ~candidates))
-    nameless = candidates & ~named
-    if (counts[nameless] < 0).any():
-        counts, parts = _micro_operations(source, without(spans, ~(candidates & named)))
+    if not candidates.any():
+        return {}, candidates
+    counts, steps = _micro_operations(source, spans, candidates)
+    if (counts[candidates & ~named] < 0).any():
+        counts, steps = _micro_operations(source, spans, candidates & named)
     have = counts >= 0
     if not have.any():
         return {}, have
-    owner = np.repeat(np.arange(len(spans)), np.maximum(counts, 0))
+    offsets = np.concatenate([[0], np.cumsum(np.maximum(counts, 0))])
 
     def bad_part(part: int, reason: str) -> None:
-        bad(int(owner[part]), reason)
+        bad(int(np.searchsorted(offsets, part, "right")) - 1, reason)
 
-    micro_f, key, value = (JsonColumn.of(source, np.ascontiguousarray(parts[:, k]), bad_part) for k in range(3))
-    offsets = np.concatenate([[0], np.cumsum(np.maximum(counts, 0))])
+    micro_f, key, value = (column.report(bad_part) for column in steps)
     items = {"f": micro_f.names(), "key": key.key(), "value": value.column()}
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
     alike = f.present & isin(f.values, f.values[have])  # include the invocation or completion that has no value
@@ -58,25 +61,48 @@ def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
     """Returns the rows of `read` and `write` if their first value starts like a transaction, and no rows otherwise."""
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
     rows: Bool = f.present & isin(f.values, codes)
-    return rows & any(FIRST_STEP.match(source.data, at) for at in spans[rows & (spans[:, 0] >= 0), 0][:1].tolist())
+    return rows & starts_like(FIRST_STEP, source, spans, rows)
 
 
-def _micro_operations(source: Source, spans: Int64) -> tuple[Int64, Int64]:
-    counts, room = np.full(len(spans), -1, np.int64), max(1024, 4 * len(spans))
-    while True:
-        parts = np.empty((room, 3, 2), np.int64)
-        total = source.kernel.micro_operations(source.data, source.json, spans, counts, parts, source.stack)
-        if total >= 0:
-            return counts, parts[:total]
-        room *= 4
+def starts_like(start: re.Pattern[bytes], source: Source, spans: Int64, rows: Bool) -> bool:
+    """Whether the first value among the rows starts with a match."""
+    rows = rows & (spans[:, 0] >= 0)
+    return bool(rows.any() and start.match(source.data, spans[rows.argmax(), 0]))
 
 
-def independent(
-    source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool
-) -> tuple[Int64, Int64, Int64] | None:
+def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, list[JsonColumn]]:
+    """Returns the number of steps in each of the rows, or -1, and the columns of the steps' three members."""
+    counts = np.empty(len(spans), np.int64)
+
+    def split(some: slice) -> list[Part]:
+        own, total = without(spans[some], ~rows[some]), -1
+        room = max(1024, len(own))
+        while total < 0:
+            room *= 4
+            parts = np.empty((3 * room, 2), np.int64)
+            total = source.kernel.micro_operations(source.data, source.json, own, counts[some], parts, source.stack)
+        return _members(source, parts[: 3 * total])
+
+    return counts, [JsonColumn(parts) for parts in zip(*parallel_map(split, row_ranges(len(spans))), strict=True)]
+
+
+def _members(source: Source, parts: Int64) -> list[Part]:
+    """Reads triples of values, whose byte ranges follow each other."""
+    members = (parts[k::3] for k in range(3))
+    return [Part.of(source, own.copy()) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own)) for own in members]
+
+
+class Split(NamedTuple):
+    """The values of jepsen.independent, without their keys. new: the last part of a cas ``[key old new]``."""
+
+    key: Column
+    values: JsonColumn
+    new: JsonColumn
+    has_new: Bool
+
+
+def independent(source: Source, spans: Int64, f: Column, process: NDArray[np.int32], invoke: Bool) -> Split | None:
     """Splits the values of a jepsen.independent history, or returns None for any other history.
-
-    The result has the byte ranges of the keys, of the values, and of the new values of a cas ``[key old new]``.
 
     Its tuples look like any vector, such as the ``[old new]`` of a cas, so the whole history has to decide:
 
@@ -85,42 +111,48 @@ def independent(
     values.
     - Completions have the same keys as their invocations.
     """
-    counts, parts = np.empty(len(spans), np.int64), np.empty((len(spans), 3, 2), np.int64)
-    source.kernel.members(source.data, source.json, spans, counts, parts, source.stack)
-    first, second, third = (np.ascontiguousarray(parts[:, k]) for k in range(3))
-    present = spans[:, 0] >= 0
+    present, has_new = spans[:, 0] >= 0, np.empty(len(spans), np.bool_)
     cas = f.values == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)
-    if not present.any() or not np.where(cas, (counts == 2) | (counts == 3), counts == 2)[present].all():
-        return None
     data = np.frombuffer(source.data, np.uint8)
-    if isin(data[first[present, 0]], NESTED).any():
+
+    def split(some: slice) -> list[Part] | None:
+        own, have, is_cas = spans[some], present[some], cas[some] & present[some]
+        counts, parts = np.empty(len(own), np.int64), np.empty((3 * len(own), 2), np.int64)
+        source.kernel.members(source.data, source.json, own, counts, parts, source.stack)
+        has_new[some] = counts == 3
+        if (have & (counts != 2) & ~(is_cas & has_new[some])).any():
+            return None
+        are_pairs = isin(data[parts[1::3, 0][is_cas & ~has_new[some]]], tuple(b"[("))
+        return (
+            _members(source, parts) if are_pairs.all() and not isin(data[parts[::3, 0][have]], NESTED).any() else None
+        )
+
+    if not present.any():
         return None
-    keys, values = (JsonColumn.of(source, part, lambda row, reason: None) for part in (first, second))
-    if (keys.kind[present] == NULL).any():
+    splits = [parts for parts in parallel_map(split, row_ranges(len(spans))) if parts]
+    if len(splits) < len(row_ranges(len(spans))):
         return None
-    reads = invoke & present & ~cas & (values.kind == NULL)
-    both = (counts[cas & present] == 3) | isin(data[second[cas & present, 0]], tuple(b"[("))
-    if not (reads.any() or both.any()) or not both.all():
+    keys, values, new = (JsonColumn(parts) for parts in zip(*splits, strict=True))
+    if (present & (keys.kind == NULL)).any() or not (present & (cas | (invoke & (values.kind == NULL)))).any():
         return None
-    key = keys.key()
-    order = order_by(process)
-    order = order[present[order]]
-    before, after = order[:-1], order[1:]
-    answered = (process[before] == process[after]) & invoke[before] & ~invoke[after]
-    return (first, second, third) if (key.values[before] == key.values[after])[answered].all() else None
+    key, open_row = keys.key(), np.full(int(process.max()) + 2, -1)
+    agree = source.kernel.keys_agree(process, invoke, present, key.values.astype(np.int64, copy=False), open_row)
+    return Split(key, values, new, has_new) if agree else None
 
 
-def pair_values(values: Column, new: Column, both: Bool) -> Column:
+def pair_values(values: Column, new: JsonColumn, both: Bool) -> Column:
     """Returns the values as canonical JSON, with ``[old,new]`` in the rows that have both."""
     if not both.any():
         return values
-    (old_texts, old), (new_texts, codes) = _as_texts(values), _as_texts(new)
-    pairs, which = np.unique(np.stack([old[both], codes[both]]), axis=1, return_inverse=True)
+    (old_texts, old), (new_texts, codes) = _as_texts(values), _as_texts(new.column())
+    firsts, seconds = old[both], codes[both]
+    distinct, which = factorize(combine_codes(firsts, seconds))
+    example = np.empty(len(distinct), np.int64)
+    example[which] = np.arange(len(which))
     old_texts, new_texts = [*old_texts, "null"], [*new_texts, "null"]  # the code -1 selects the last
-    texts = [f"[{old_texts[a]},{new_texts[b]}]" for a, b in pairs.T.tolist()]
-    combined = old.copy()
-    combined[both] = len(old_texts) + which.reshape(-1)
-    return coded([*old_texts, *texts], combined)
+    pairs = zip(firsts[example].tolist(), seconds[example].tolist(), strict=True)
+    old[both] = len(old_texts) + which
+    return coded([*old_texts, *(f"[{old_texts[a]},{new_texts[b]}]" for a, b in pairs)], old)
 
 
 def _as_texts(column: Column) -> tuple[list[str], Int64]:

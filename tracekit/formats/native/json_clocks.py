@@ -4,31 +4,35 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
 from itertools import chain, count
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64
+from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
+from tracekit.formats.json_columns import narrow
+from tracekit.formats.native.json_cells import Cells
 from tracekit.formats.native.json_values import ARROW
-from tracekit.trace.columns import AnyColumn, Column, from_arrow
+from tracekit.kernels.json_values import ABSENT, INTEGER, LIST, OBJECT
+from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
-from tracekit.trace.vectors import Entries
+from tracekit.trace.vectors import MAX_ENTRIES, Entries
 
 LISTS = ARROW["list<int64>"]
+MANY_CLOCKS = 1 << 16
+"""From this many clocks on, batches are converted one by one, which takes far less memory."""
 
 
-@dataclass(frozen=True, eq=False, slots=True)
-class _Maps:
-    """A batch of clocks with named components. The fields are those of `Entries`."""
+class _Maps(NamedTuple):
+    """A batch of clocks with named components. The fields are those of `Entries`, but `component` indexes `names`."""
 
-    lengths: Int64
-    component: Int64
-    value: Int64
+    names: list[str]
+    lengths: NDArray[Any]
+    component: NDArray[Any]
+    value: NDArray[Any]
     present: NDArray[np.bool_]
 
 
@@ -39,7 +43,6 @@ class Clocks:
         self.bad = bad
         self.count = 0
         self.batches: list[pa.Array | _Maps] = []
-        self.codes: defaultdict[str, int] = defaultdict(count().__next__)
 
     def skip(self, rows: int) -> None:
         """Adds rows without a clock."""
@@ -62,6 +65,34 @@ class Clocks:
             self.batches.append(batch)
         self.count += len(values)
 
+    def extend(self, batch: pa.Array | _Maps) -> None:
+        """Adds what `convert` has returned."""
+        self.batches.append(batch)
+        self.count += _rows(batch)
+
+    def convert(self, cells: Cells) -> pa.Array | _Maps | None:
+        """Does what `_batch` does, in bulk."""
+        if cells.kinds <= {LIST}:
+            lengths, items = cells.elements()
+            if (
+                not items.present.all()
+                or not items.kinds <= {INTEGER}
+                or (value := items.integers()).min(initial=0) < 0
+            ):
+                return None
+            offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
+            return pa.ListArray.from_arrays(offsets, pa.array(value), mask=pa.array(~cells.present))
+        table = cells.text.objects(cells.spans) if cells.kinds == {OBJECT} else None
+        if table is None or not table.good.all() or table.names.keys() & {"", NEMESIS}:
+            return None
+        exists = table.kind != ABSENT
+        if (exists & (table.kind != INTEGER)).any():
+            return None
+        component = np.broadcast_to(narrow(np.arange(len(exists))), exists.T.shape)[exists.T]
+        value = narrow(table.cells[: len(exists), :, 2].T[exists.T])
+        lengths = narrow(cells.spread(exists.sum(axis=0)))
+        return _Maps(list(table.names), lengths, component, value, cells.present) if value.min(initial=0) >= 0 else None
+
     def _batch(self, values: list[Any]) -> pa.Array | _Maps | None:
         """Converts a batch of clocks. Returns None unless they are all valid objects or all valid lists."""
         kinds = set(map(type, values)) - {type(None)}
@@ -70,10 +101,12 @@ class Clocks:
             numbers = list(chain.from_iterable(map(dict.values, maps)))
             if not _are_timestamps(numbers) or any("" in m or NEMESIS in m for m in maps):
                 return None
-            names = chain.from_iterable(maps)
+            codes = defaultdict[str, int](count().__next__)
+            component = np.fromiter(map(codes.__getitem__, chain.from_iterable(maps)), np.int64, len(numbers))
             return _Maps(
+                names=list(codes),
                 lengths=np.fromiter(map(len, maps), np.int64, len(maps)),
-                component=np.fromiter(map(self.codes.__getitem__, names), np.int64, len(numbers)),
+                component=component,
                 value=np.fromiter(numbers, np.int64, len(numbers)),
                 present=np.fromiter((value is not None for value in values), np.bool_, len(values)),
             )
@@ -87,7 +120,8 @@ class Clocks:
             return list(declared)
         assert isinstance(process, Column), "process is text"
         owners = [] if process.texts is None else process.texts.to_pylist()
-        return [name for name in dict.fromkeys([*declared, *owners, *self.codes]) if name not in ("", NEMESIS)]
+        named = (name for batch in self.batches if isinstance(batch, _Maps) for name in batch.names)
+        return [name for name in dict.fromkeys([*declared, *owners, *named]) if name not in ("", NEMESIS)]
 
     def column(self, components: Sequence[str], at: str) -> AnyColumn:
         """Returns all clocks as lists in the order of `components`.
@@ -107,21 +141,23 @@ class Clocks:
                 help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
             )
         if len(lists) == len(self.batches):
-            return from_arrow(pa.chunked_array(lists, LISTS))
-        starts = np.cumsum([0, *(len(b.lengths if isinstance(b, _Maps) else b) for b in self.batches)])
+            reader = ColumnReader(LISTS, self.count, sum(len(batch.values) for batch in lists), narrow=True)
+            for batch in lists:
+                reader.add(batch)
+            return reader.finish()
+        starts = np.cumsum([0, *map(_rows, self.batches)])
         maps = [
             b if isinstance(b, _Maps) else self._name_components(b, components, int(start))
             for b, start in zip(self.batches, starts[:-1], strict=True)
         ]
         place = {name: k for k, name in enumerate(components)}
-        table = np.array([place[name] for name in self.codes] or [0], np.int64)
-        entries = Entries(
-            lengths=np.concatenate([m.lengths for m in maps]),
-            component=table[np.concatenate([m.component for m in maps])],
-            value=np.concatenate([m.value for m in maps]),
-            present=np.concatenate([m.present for m in maps]),
-        )
-        return entries.lists(at)
+        may_be_too_many = self.count * len(components) > MAX_ENTRIES
+        groups = [maps] if may_be_too_many or self.count < MANY_CLOCKS else [[batch] for batch in maps]
+        parts = parallel_map(lambda group: _as_lists(group, place, at), groups)
+        offsets = np.cumsum(np.concatenate([[0], *(lengths for lengths, _ in parts)]))
+        kind = np.result_type(np.int32, *{values.dtype for _, values in parts})
+        values, present = np.concatenate([v for _, v in parts], dtype=kind), np.concatenate([m.present for m in maps])
+        return ListColumn(offsets, Column(values), None if present.all() else present)
 
     def _name_components(self, lists: pa.Array, components: Sequence[str], start: int) -> _Maps:
         """Names the components of list clocks, in a file that mixes both forms. A list that is too long is invalid."""
@@ -132,8 +168,24 @@ class Clocks:
                 clocks[place] = None
         named = self._batch([None if c is None else dict(zip(components, c, strict=False)) for c in clocks])
         nothing = np.zeros(0, np.int64)
-        absent = _Maps(np.zeros(len(clocks), np.int64), nothing, nothing, np.zeros(len(clocks), np.bool_))
+        absent = _Maps([], np.zeros(len(clocks), np.int64), nothing, nothing, np.zeros(len(clocks), np.bool_))
         return named if isinstance(named, _Maps) else absent
+
+
+def _rows(batch: pa.Array | _Maps) -> int:
+    return len(batch.present if isinstance(batch, _Maps) else batch)
+
+
+def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Returns the lengths and the members of clocks as lists. place: the number of each component."""
+    lists = Entries(
+        lengths=np.concatenate([m.lengths for m in maps], dtype=np.int64),
+        component=np.concatenate([np.array([place[name] for name in m.names], np.int64)[m.component] for m in maps]),
+        value=np.concatenate([m.value for m in maps], dtype=np.int64),
+        present=np.concatenate([m.present for m in maps]),
+    ).lists(at)
+    assert isinstance(lists.items, Column), "clocks are lists of numbers"
+    return narrow(np.diff(lists.offsets)), narrow(lists.items.values)
 
 
 def _are_timestamps(numbers: Iterable[Any]) -> bool:

@@ -6,17 +6,22 @@ integers and floats becomes floats. Any other mix becomes canonical JSON.
 
 from __future__ import annotations
 
+import json
 import math
 from collections.abc import Callable, Iterable, Mapping
 from itertools import chain
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Bool, Int64
+from tracekit.formats.json_columns import narrow
+from tracekit.formats.native.json_cells import Cells
 from tracekit.history.canonical import json_text
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.kernels.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
+from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import Type
 
 JSON = "json"
@@ -45,6 +50,31 @@ NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 """The strings that stand for floats which JSON cannot express."""
 
 
+class Batch(NamedTuple):
+    """Consecutive values. Integers may be narrow, and strings have a dictionary. encoded: whether these are JSON."""
+
+    array: pa.Array
+    encoded: bool = False
+
+    @property
+    def type(self) -> pa.DataType:
+        """The type that the values have in a column."""
+        kind = self.array.type
+        return pa.int64() if pa.types.is_integer(kind) else pa.string() if pa.types.is_dictionary(kind) else kind
+
+    def as_type(self, kind: pa.DataType) -> pa.Array:
+        """Returns the values for a `ColumnReader` of some type. Integers become the nearest floats."""
+        return self.array if self.type == kind else self.array.cast(kind, safe=False)
+
+
+class Steps(NamedTuple):
+    """Consecutive lists of micro-operations: their lengths, which rows have one, and the values of each member."""
+
+    lengths: Int64
+    present: Bool
+    members: dict[str, Batch]
+
+
 class Values:
     """Collects the values of one field. `bad` is called with the overall row number of each value of a wrong type."""
 
@@ -52,23 +82,39 @@ class Values:
         self.want = want
         self.bad = bad
         self.count = 0
-        self.batches: list[pa.Array] = []
-        self.encoded: list[bool] = []
+        self.batches: list[Batch] = []
 
     def skip(self, rows: int) -> None:
         """Adds rows that lack the field."""
         if rows:
-            self.batches.append(pa.nulls(rows))
-            self.encoded.append(False)
-            self.count += rows
+            self.extend(Batch(pa.nulls(rows)))
 
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
-        kinds = set(map(type, values)) - {type(None)}
-        array, encoded = self._array(values, kinds)
-        self.batches.append(array)
-        self.encoded.append(encoded)
-        self.count += len(values)
+        self.extend(Batch(*self._array(values, set(map(type, values)) - {type(None)})))
+
+    def extend(self, batch: Batch) -> None:
+        """Adds what `convert` has returned."""
+        self.batches.append(batch)
+        self.count += len(batch.array)
+
+    def convert(self, cells: Cells) -> Batch | None:
+        """Converts values as `add` would, without changing anything. Returns None for bad values and rare mixes."""
+        want, kinds = self.want, cells.kinds
+        if isinstance(want, str) and want in ARROW:
+            array = _in_bulk(cells, want)
+            return None if array is None else Batch(array)
+        if kinds <= {INTEGER}:
+            is_typed = kinds or want == Type.TEXT_OR_INT
+            return Batch(cells.array(cells.integers()) if is_typed else pa.nulls(len(cells.present)))
+        if want == Type.TEXT_OR_INT:
+            return Batch(cells.strings()) if kinds <= {INTEGER, BIG, STRING} else None
+        if kinds == {STRING} and want != JSON:
+            return Batch(cells.strings())
+        if want is None and kinds == {FLOAT, STRING}:
+            return None
+        inferred = _in_bulk(cells, None) if want is None else None
+        return Batch(cells.canonical(), encoded=True) if inferred is None else Batch(inferred)
 
     def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
         want = self.want
@@ -111,7 +157,9 @@ class Values:
             target = pa.int64() if kinds == {pa.int64()} else pa.string()
         elif kinds == {pa.int64(), pa.float64()} and want is None:
             target = pa.float64()
-        elif len(kinds) == 1 and not any(self.encoded):
+        elif kinds == {ARROW["list<int64>"], ARROW["list<float64>"]} and want is None:
+            target = ARROW["list<float64>"]
+        elif len(kinds) == 1 and not any(b.encoded for b in self.batches):
             target = next(iter(kinds))
             if not pa.types.is_list(target) and any(b.type == EMPTY for b in self.batches):
                 return self._as_json()
@@ -119,11 +167,16 @@ class Values:
             target = ARROW["list<int64>"] if any(b.type == EMPTY for b in self.batches) else pa.string()
         else:
             return self._as_json()
-        return from_arrow(pa.chunked_array([b.cast(target) for b in self.batches], target))
+        return self._joined(target, (b.as_type(target) for b in self.batches))
 
     def _as_json(self) -> AnyColumn:
-        texts = [b if e else _json_of(b) for b, e in zip(self.batches, self.encoded, strict=True)]
-        return from_arrow(pa.chunked_array(texts, pa.string()))
+        return self._joined(pa.string(), (b.array if b.encoded else _json_of(b) for b in self.batches))
+
+    def _joined(self, kind: pa.DataType, arrays: Iterable[pa.Array]) -> AnyColumn:
+        reader = ColumnReader(kind, self.count)
+        for array in arrays:
+            reader.add(array)
+        return reader.finish()
 
 
 class Objects:
@@ -132,19 +185,24 @@ class Objects:
     def __init__(self, members: Mapping[str, str], bad: Callable[[int, Any], object]) -> None:
         self.bad = bad
         self.count = 0
-        self.lengths: list[int] = []
-        self.present: list[bool] = []
-        self.owner: list[int] = []
+        self.lengths: list[Int64] = [np.zeros(1, np.int64)]
+        self.present: list[Bool] = [np.zeros(0, np.bool_)]
         self.members = {name: Values(want, self._bad_member) for name, want in members.items()}
+        self._first_step, self._ends = 0, self.lengths[0]
 
     def _bad_member(self, place: int, value: Any) -> None:
-        self.bad(self.owner[place], value)
+        """Reports a value in the latest batch."""
+        row = np.searchsorted(self._ends, place - self._first_step, "right")
+        self.bad(self.count - len(self._ends) + int(row), value)
+
+    def _add_rows(self, lengths: Int64, present: Bool) -> None:
+        self.lengths.append(narrow(lengths))
+        self.present.append(present)
+        self.count += len(present)
 
     def skip(self, rows: int) -> None:
         """Adds rows that lack the field."""
-        self.lengths += [0] * rows
-        self.present += [False] * rows
-        self.count += rows
+        self._add_rows(np.zeros(rows, np.int64), np.zeros(rows, np.bool_))
 
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
@@ -152,24 +210,71 @@ class Objects:
             if value is not None and not (type(value) is list and all(type(v) in (dict, list) for v in value)):
                 self.bad(self.count + place, value)
                 values[place] = None
-        self.present += [value is not None for value in values]
-        self.lengths += [0 if value is None else len(value) for value in values]
-        for place, value in enumerate(values):
-            self.owner += [self.count + place] * (0 if value is None else len(value))
+        lengths = np.array([len(value or ()) for value in values], np.int64)
+        self._add_rows(lengths, np.array([value is not None for value in values], np.bool_))
+        self._ends = np.cumsum(lengths)
         parts = list(chain.from_iterable(value for value in values if value is not None))
         parts = [part if type(part) is dict else dict(zip(self.members, part, strict=False)) for part in parts]
         for name, member in self.members.items():
+            self._first_step = member.count
             member.add([part.get(name) for part in parts])
-        self.count += len(values)
+
+    def extend(self, batch: Steps) -> None:
+        """Adds what `convert` has returned."""
+        self._add_rows(batch.lengths, batch.present)
+        for name, member in self.members.items():
+            member.extend(batch.members[name])
+
+    def convert(self, cells: Cells) -> Steps | None:
+        """Does what `Values.convert` does. The micro-operations must be all objects or all lists."""
+        if not cells.kinds <= {LIST}:
+            return None
+        lengths, steps = cells.elements()
+        if not steps.present.all():
+            return None
+        if steps.kinds <= {LIST}:
+            sizes, parts = steps.elements()
+            firsts = np.cumsum(sizes) - sizes
+            columns = [parts.at(firsts + place, sizes > place) for place in range(len(self.members))]
+        elif steps.kinds == {OBJECT} and (table := cells.text.objects(steps.spans)) and table.good.all():
+            columns = [table.column(name) for name in self.members]
+        else:
+            return None
+        batches = (member.convert(column) for member, column in zip(self.members.values(), columns, strict=True))
+        members = {name: batch for name, batch in zip(self.members, batches, strict=True) if batch is not None}
+        return Steps(lengths, cells.present, members) if len(members) == len(columns) else None
 
     def column(self) -> AnyColumn:
         """Returns all values as a column."""
-        offsets = np.concatenate([[0], np.cumsum(np.array(self.lengths, np.int64))])
+        offsets = np.cumsum(np.concatenate(self.lengths))
         items = {name: member.column() for name, member in self.members.items()}
         items = {name: item for name, item in items.items() if name != "version" or item.present.any()}
         assert all(isinstance(item, Column) for item in items.values()), "members are scalars"
-        present = np.array(self.present, np.bool_)
+        present = np.concatenate(self.present)
         return ListColumn(offsets, items, None if present.all() else present)  # type: ignore[arg-type]  # as asserted
+
+
+def _in_bulk(cells: Cells, want: str | None) -> pa.Array | None:
+    """Converts values to a type in `ARROW`, or to the first that fits. Returns None unless all are written as such."""
+    kinds = cells.kinds
+    if not kinds and want:
+        return pa.nulls(len(cells.present), ARROW[want])
+    if kinds == {LIST} and (want is None or want.startswith("list<")):
+        lengths, items = cells.elements()
+        inner = None if LIST in items.kinds or not items.present.all() else _in_bulk(items, want and want[5:-1])
+        if inner is None:
+            return None
+        offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
+        return pa.ListArray.from_arrays(offsets, inner.cast(Batch(inner).type), mask=pa.array(~cells.present))
+    if not kinds:
+        return pa.nulls(0)
+    if kinds == {INTEGER} and want in (None, "int64"):
+        return cells.array(cells.integers())
+    if kinds <= {INTEGER, BIG, FLOAT} and want in (None, "float64"):
+        return cells.array(cells.floats())
+    if kinds == {BOOL} and want in (None, "bool"):
+        return cells.array(cells.integers().astype(np.bool_))
+    return cells.strings() if kinds == {STRING} and want in (None, "string") else None
 
 
 _NATIVE_TYPES: Mapping[str, set[type]] = {
@@ -233,12 +338,14 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
 _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}
 
 
-def _json_of(array: pa.Array) -> pa.Array:
+def _json_of(batch: Batch) -> pa.Array:
     """Converts numbers, strings or lists to canonical JSON."""
+    array = batch.array
     if pa.types.is_null(array.type) or pa.types.is_integer(array.type):
         return array.cast(pa.string())
-    if pa.types.is_string(array.type):
+    if batch.type == pa.string():
         encoded = array.dictionary_encode()
         quoted = pa.array([json_text(text) for text in encoded.dictionary.to_pylist()], pa.string())
         return pc.take(quoted, encoded.indices)
-    return pa.array([None if v is None else json_text(v) for v in array.to_pylist()], pa.string())
+    values = (json.dumps(v) if type(v) is float and not math.isfinite(v) else v for v in array.to_pylist())
+    return pa.array([None if v is None else json_text(v) for v in values], pa.string())

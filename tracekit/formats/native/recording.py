@@ -6,33 +6,49 @@ holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing 
 
 from __future__ import annotations
 
-import json
 import re
+from bisect import bisect_right
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-import orjson
 
+from tracekit.base.arrays import Int64
 from tracekit.base.nesting import MAX_DEPTH, too_deep
+from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.format import Format
+from tracekit.formats.json_columns import BYTES_PER_STEP
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
+from tracekit.formats.native import json_cells
 from tracekit.formats.native.json_clocks import Clocks
+from tracekit.formats.native.json_lines import (
+    COMPLETE,
+    Events,
+    Lines,
+    is_header,
+    parse_lines,
+    parse_object,
+    split_events,
+)
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
 from tracekit.formats.native.log_metadata import Metadata
+from tracekit.formats.pieces import Piece, Text
 from tracekit.formats.text import (
     BROKEN_JSON,
     HEAD,
     Clues,
+    Rejects,
     collector_paused,
     constant,
     first_line,
     first_lines,
-    line_batches,
-    read_bytes,
     wrong_format,
 )
 from tracekit.trace.assemble import assemble
@@ -48,10 +64,7 @@ BATCH = 1 << 11
 """Lines parsed at once. A batch that fits the processor's cache takes half the time."""
 MAX_FIELDS = 1000
 """The maximum number of distinct fields in a file. Further fields are skipped."""
-DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
-LARGE = re.compile(rb"\d{20}")
-"""Matches numbers that may exceed 64 bits, which the fast parser would round."""
 
 NOT_JSON = "the line is not a JSON object"
 
@@ -59,17 +72,22 @@ TYPES: dict[str, Want] = {"value": JSON, "key": KEY, "txn": TRANSACTION}
 """Columns that differ between JSON and Parquet: in JSON, values appear directly instead of as encoded strings."""
 
 
+Field = Values | Objects | Clocks
+Converted = dict[str, tuple[Want, Any]]
+"""By field, the type that its values were expected to have, and what its `convert` has returned."""
+
+
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the first JSON object is a header or an event of the schema."""
     for line in first_lines(head, 20):
-        row = _object(line)
+        row = parse_object(line)
         if row is not None:
-            return _is_header(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
+            return is_header(row) or (isinstance(row.get("process"), str) and str(row.get("kind")).lower() in KINDS)
     return False
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file as one log. O(bytes); a million lines take a few seconds.
+    """Reads the file as one log. O(bytes).
 
     `source` and `line` are added, unless the file declares its columns. Unless it declares its processes in
     ``tracekit.processes``, a process that is mentioned but has no events counts as not recorded.
@@ -79,57 +97,82 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list clocks, TK107 or TK108
         for bad metadata, TK207 if the vector clocks are too large.
     """
-    data = read_bytes(path)
-    log = _Log(path, data)
+    log = _Log(path)
     with collector_paused():
         log.parse()
-    if not log.lines and not log.metadata.sections:
-        raise wrong_format(path, NAME, first_line(data), f"events such as  {EXAMPLE}")
+    if not log.count and not log.metadata.sections:
+        raise wrong_format(path, NAME, first_line(log.text.piece(0).data), f"events such as  {EXAMPLE}")
     return [log.trace()]
 
 
 class _Log:
     """The state of reading one file."""
 
-    def __init__(self, path: Path, data: bytes) -> None:
+    def __init__(self, path: Path) -> None:
         self.path = path
-        self.data = data
-        self.rejects = Ledger(path.name, NAME, data)
+        self.text = Text(path)
+        self.rejects = Ledger(path.name, NAME, self.text)
         self.metadata = Metadata(str(path), self.rejects)
-        self.lines: list[int] = []
-        self.fields: dict[str, Values | Objects | Clocks] = {}
+        self.count = 0
+        self.lines: list[Int64] = []  # For each batch, the lines of its events,
+        self.starts: list[int] = []  # and how many events come before it.
+        self.metadata_lines: list[int] = []
+        self.fields: dict[str, Field] = {}
+        self.wants: dict[str, Want] = {}
         self.torn: tuple[int, bytes] | None = None
         self.last: dict[str, Any] = {}
-        self.ambiguous: dict[int, str] = {}
 
     def parse(self) -> None:
         """Reads every line as an event or as metadata, or skips it."""
-        keys = {
-            key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', self.data[:HEAD])
-        } & domain_fields().keys()
-        self.ambiguous = {row + 1: key for row, key in repeated_keys(self.rejects.texts, {*FIELD, *keys}).items()}
-        for first, lines in line_batches(self.data, BATCH):
-            rows = _parse_lines(lines)
-            if not self.ambiguous and all(type(row) is dict and "kind" in row for row in rows):
+        pieces = self.text.pieces()
+        first = next(pieces)
+        dotted = {key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', first.data[:HEAD])}
+        guarded = {*FIELD, *(dotted & domain_fields().keys())}
+        split = partial(_split, guarded=guarded, size=self.text.size, declared=self._first_declarations(first))
+        for piece, events, converted in parallel_stream(split, chain([first], pieces)):
+            if events is None:
+                self._parse_line_by_line(piece, guarded)
+            else:
+                self._separate_events(events.others)
+                self._add_in_bulk(events, converted)
+        self._classify_bad_line(None)
+        self.rejects.use(self.metadata_lines)
+
+    def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
+        """Returns the types in the first line, so that pieces can be converted before it is their turn."""
+        metadata, line = Metadata(str(self.path), Rejects("")), piece.data[: piece.data.find(b"\n") + 1]
+        row = parse_object(line) if self.text.size >= json_cells.BULK_FROM else None
+        if row is not None and is_header(row):
+            with suppress(TracekitError):  # It is raised again when the line is read.
+                metadata.begin({"tracekit.columns": row.get("tracekit.columns")}, 1)
+        return metadata.columns
+
+    def _parse_line_by_line(self, piece: Piece, guarded: set[str]) -> None:
+        ambiguous = {row + piece.line: key for row, key in repeated_keys(piece.texts(), guarded).items()}
+        texts = piece.data.split(b"\n")[: piece.lines]
+        for start in range(0, len(texts), BATCH):
+            rows = parse_lines(texts[start : start + BATCH])
+            numbers = list(range(piece.line + start, piece.line + start + len(rows)))
+            if not ambiguous and all(type(row) is dict and "kind" in row for row in rows):
                 self._classify_bad_line(rows[0])
                 self.metadata.event()
-                self._add(rows, range(first, first + len(rows)))
                 self.last = rows[-1]
             else:
-                events, numbers = self._separate_events(rows, lines, first)
-                self._add(events, numbers)
-        self._classify_bad_line(None)
+                rows, numbers = self._separate_events(Lines(numbers, texts[start : start + BATCH], rows, ambiguous))
+            names = dict.fromkeys(name for keys in dict.fromkeys(map(tuple, rows)) for name in keys)
+            self._add(np.array(numbers, np.int64), names, partial(_values_of, rows), {})
 
-    def _separate_events(
-        self, rows: list[Any], lines: list[bytes], first: int
-    ) -> tuple[list[dict[str, Any]], list[int]]:
+    def _add_in_bulk(self, events: Events, converted: Converted) -> None:
+        self._add(events.numbers, events.fields, lambda name: events.fields[name].parsed(), converted)
+
+    def _separate_events(self, lines: Lines) -> tuple[list[dict[str, Any]], list[int]]:
         """Returns the events and their line numbers, and handles the metadata and the bad lines among them."""
         events: list[dict[str, Any]] = []
         numbers: list[int] = []
-        for number, (row, line) in enumerate(zip(rows, lines, strict=True), first):
+        for number, line, row in zip(lines.numbers, lines.texts, lines.rows, strict=True):
             if row is None and not line.strip():
                 continue
-            if (_is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
+            if (is_header(row) if type(row) is dict else HEADER.match(line)) and too_deep(line.decode()):
                 raise TracekitError(
                     "TK107", "the metadata is nested too deeply", at=f"{self.path}, line {number}",
                     want=f"at most {MAX_DEPTH} levels",
@@ -139,13 +182,13 @@ class _Log:
                 self.torn = number, line
                 continue
             self._classify_bad_line(row)
-            if number in self.ambiguous:
-                self.rejects.add(number, REPEATED_KEY.format(self.ambiguous[number]), line.decode())
+            if number in lines.ambiguous:
+                self.rejects.add(number, REPEATED_KEY.format(lines.ambiguous[number]), line.decode())
             elif COMPLETE in row and len(row) == 1:
-                self.rejects.use([number])
+                self.metadata_lines.append(number)
                 self.metadata.end(row[COMPLETE], number)
-            elif _is_header(row):
-                self.rejects.use([number])
+            elif is_header(row):
+                self.metadata_lines.append(number)
                 self.metadata.begin(row, number)
             else:
                 self.metadata.event()
@@ -163,75 +206,76 @@ class _Log:
         if self.torn is None:
             return
         (number, line), self.torn = self.torn, None
-        torn = not self.data.endswith(b"\n") if following is None else following.get("kind") in ("crash", "restart")
+        torn = not self.text.ends_with_feed if following is None else following.get("kind") in ("crash", "restart")
         torn = torn or (following is not None and _continues(self.last, following))
         self.rejects.doubt([] if torn else [number])
         self.rejects.add(number, TORN if torn else NOT_JSON, line.decode("utf-8", "replace"))
 
-    def _add(self, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
-        if not rows:
-            return
-        names = dict.fromkeys(name for keys in dict.fromkeys(map(tuple, rows)) for name in keys)
-        done = len(self.lines)
-        self.lines.extend(numbers)
+    def _add(
+        self, numbers: Int64, names: Iterable[str], values: Callable[[str], list[Any]], converted: Converted
+    ) -> None:
+        """Adds a batch of events, given their lines and fields. values: parses a field that is not converted."""
+        done, self.count = self.count, self.count + len(numbers)
+        self.lines.append(numbers)
+        self.starts.append(done)
         for name in names:
-            field = self.fields.get(name)
+            field = self.fields.get(name) or self._field(name, done)
+            want, batch = converted.get(name, (None, None))
             if field is None:
-                field = self._field(name, done)
-            if field is None:
-                self._skip_extra_field(name, rows, numbers)
+                self._skip_extra_field(name, values(name), numbers)
+            elif batch is not None and _same_type(want, self.wants[name]):
+                field.extend(batch)
             else:
-                field.add([row.get(name) for row in rows])
+                field.add(values(name))
         for field in self.fields.values():
-            field.skip(done + len(rows) - field.count)
+            field.skip(self.count - field.count)
 
-    def _field(self, name: str, done: int) -> Values | Objects | Clocks | None:
+    def _field(self, name: str, done: int) -> Field | None:
         """Creates the column for a new field, or returns None if there are too many."""
         if len(self.fields) >= MAX_FIELDS and name not in FIELD:
             return None
 
         def bad(row: int, value: Any) -> None:
-            self.rejects.add(self.lines[row], f"{name}: no {shown}", quote(value), name)
+            batch = bisect_right(self.starts, row) - 1
+            self.rejects.add(
+                int(self.lines[batch][row - self.starts[batch]]), f"{name}: no {shown}", quote(value), name
+            )
 
-        want = self.metadata.columns.get(name) or TYPES.get(name) or _type(name)
+        want = self.wants[name] = _want(name, self.metadata.columns)
         shown = want if isinstance(want, str) else "list of micro-operations" if want else "usable value"
-        field: Values | Objects | Clocks
-        if name == "vclock":
-            field, shown = Clocks(bad), "vector clock"
-        elif isinstance(want, dict):
-            field = Objects(want, bad)
-        else:
-            field = Values(want, bad)
+        shown = "vector clock" if name == "vclock" else shown
+        field = self.fields[name] = _collector(name, want, bad)
         field.skip(done)
-        self.fields[name] = field
         return field
 
-    def _skip_extra_field(self, name: str, rows: list[dict[str, Any]], numbers: range | list[int]) -> None:
-        for row, number in zip(rows, numbers, strict=True):
-            if row.get(name) is not None:
-                self.rejects.add(number, f"more than {MAX_FIELDS} different fields", quote(row[name]), name)
+    def _skip_extra_field(self, name: str, values: list[Any], numbers: Int64) -> None:
+        for value, number in zip(values, numbers.tolist(), strict=True):
+            if value is not None:
+                self.rejects.add(number, f"more than {MAX_FIELDS} different fields", quote(value), name)
 
     def trace(self) -> Trace:
         """Builds the trace."""
         metadata, at = self.metadata, str(self.path)
-        columns: dict[str, AnyColumn] = {}
-        clocks: Clocks | None = None
-        for name in dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)):
-            field = self.fields.get(name) or _absent(metadata.columns.get(name, Type.TEXT), len(self.lines))
-            if isinstance(field, Clocks):
-                clocks = field
-                continue
-            column = field.column()
-            if name in metadata.columns or name in ("process", "kind") or column.present.any():
-                columns[name] = column
+        names = list(dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)))
+        clocks = self.fields.pop("vclock", None)
+        names = [name for name in names if name != "vclock" or clocks is None]
+        built = (parallel_map if self.text.size >= json_cells.BULK_FROM else map)(self._column, names)
+        columns = {
+            name: column
+            for name, column in zip(names, built, strict=True)
+            if name in metadata.columns or name in ("process", "kind") or column.present.any()
+        }
         processes = metadata.processes
-        if clocks is not None:
+        if isinstance(clocks, Clocks):
             processes = clocks.components(processes, columns["process"])
             column = clocks.column(processes, at)
             columns |= {"vclock": column} if processes else {}
         if metadata.typed:
             columns = {name: columns[name] for name in metadata.columns if name in columns} | columns
-        added = self._locations(columns)
+        lines = np.concatenate([np.empty(0, np.int64), *self.lines])
+        del clocks, self.lines[:]
+        self.text.release()
+        added = self._locations(columns, lines)
         trace = assemble(
             columns | added,
             at=at,
@@ -241,29 +285,60 @@ class _Log:
             complete=metadata.complete,
             inferred=metadata.inferred,
         )
-        trace = metadata.add_history(
-            self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=self.lines)
-        )
+        trace = metadata.add_history(self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines))
         if metadata.typed:
             trace = replace(trace, columns={k: column for k, column in trace.columns.items() if k not in added})
         return trace if metadata.closed else as_log(trace)
 
-    def _locations(self, columns: dict[str, AnyColumn]) -> dict[str, AnyColumn]:
+    def _column(self, name: str) -> AnyColumn:
+        """Builds the column of a field, and lets go of its batches."""
+        field = self.fields.pop(name, None)
+        if field is None:
+            field = _collector("", self.metadata.columns.get(name, Type.TEXT), _ignore)
+            field.skip(self.count)
+        assert not isinstance(field, Clocks), "clocks need their components"
+        return field.column()
+
+    def _locations(self, columns: dict[str, AnyColumn], lines: Int64) -> dict[str, AnyColumn]:
         """Returns `source` and `line` columns, unless the events have their own."""
         if "source" in columns or "line" in columns:
             return {}
-        return {"source": constant(self.path.name, len(self.lines)), "line": Column(np.array(self.lines, np.int64))}
+        return {"source": constant(self.path.name, len(lines)), "line": Column(lines)}
 
 
-def _absent(want: Want, rows: int) -> Values | Objects:
-    """Returns a field that no event has."""
-    field = Objects(want, _ignore) if isinstance(want, dict) else Values(want, _ignore)
-    field.skip(rows)
-    return field
+def _split(
+    piece: Piece, guarded: set[str], size: int, declared: Mapping[str, Want]
+) -> tuple[Piece, Events | None, Converted]:
+    """Does the work on a piece that does not depend on the pieces before it. size: that of the file."""
+    events = split_events(piece, guarded, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
+    converted: Converted = {}
+    for name, cells in events.fields.items() if events else ():
+        want = _want(name, declared)
+        converted[name] = want, _collector(name, want, _ignore).convert(cells)
+    return piece, events, converted
+
+
+def _values_of(rows: list[dict[str, Any]], name: str) -> list[Any]:
+    return [row.get(name) for row in rows]
+
+
+def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Field:
+    return Clocks(bad) if name == "vclock" else Objects(want, bad) if isinstance(want, dict) else Values(want, bad)
 
 
 def _ignore(row: int, value: Any) -> None:
-    """Does nothing, since an absent field has no bad values."""
+    """Does nothing, for collectors that are given no bad values."""
+
+
+def _want(name: str, declared: Mapping[str, Want]) -> Want:
+    return declared.get(name) or TYPES.get(name) or _type(name)
+
+
+def _same_type(one: Want, other: Want) -> bool:
+    """Whether two types are the same. The order of members matters, since a micro-operation may be a list."""
+    return (
+        list(one.items()) == list(other.items()) if isinstance(one, dict) and isinstance(other, dict) else one == other
+    )
 
 
 def _type(name: str) -> str | None:
@@ -273,35 +348,10 @@ def _type(name: str) -> str | None:
     return field.type.value
 
 
-def _is_header(row: dict[str, Any]) -> bool:
-    """Whether a line is a header and not an event."""
-    return "kind" not in row and any(key.startswith(DECLARES) for key in row)
-
-
 def _continues(last: dict[str, Any], following: dict[str, Any]) -> bool:
     place = last.get("seq")
     same = last.get("process") == following.get("process")
     return same and isinstance(place, int) and following.get("seq") == place + 1
-
-
-def _object(line: bytes) -> dict[str, Any] | None:
-    try:
-        row = orjson.loads(line)
-        if LARGE.search(line):
-            row = json.loads(line)
-    except (ValueError, RecursionError):
-        return None
-    return row if isinstance(row, dict) else None
-
-
-def _parse_lines(lines: list[bytes]) -> list[Any]:
-    """Parses lines of JSON. An invalid line gives None."""
-    if any(map(LARGE.search, lines)):
-        return [_object(line) for line in lines]
-    try:
-        return list(map(orjson.loads, lines))
-    except ValueError:
-        return [_object(line) for line in lines]
 
 
 FORMAT = Format(

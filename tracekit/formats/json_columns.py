@@ -1,0 +1,231 @@
+"""Builds columns of canonical JSON from byte ranges of a text in EDN or JSON, part by part."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Sequence
+from functools import cached_property
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Int8, Int64, factorize
+from tracekit.base.threads import parallel_map
+from tracekit.base.words import as_int
+from tracekit.formats.text import coded
+from tracekit.kernels.edn import INTEGER, MAX_DEPTH, NULL, OTHER, TEXT
+from tracekit.kernels.engine import Kernels
+from tracekit.trace.columns import Column, numbers_of
+
+Bad = Callable[[int, str], object]
+"""A callback for a row whose value cannot be read, with the reason."""
+
+BYTES_PER_STEP = 4
+"""Scanning this many bytes costs about as much as one event does in other kernels."""
+ROWS = 1 << 16
+"""Values that are converted at once."""
+NO_TEXTS = pa.nulls(0, pa.large_string())
+
+
+class Source(NamedTuple):
+    """A text that is being scanned, together with the means to parse it.
+
+    Attributes
+    ----------
+    json: as in kernels/edn.py.
+    kernel: that file, interpreted or compiled.
+    parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and raises ValueError.
+    """
+
+    data: bytes | bytearray
+    json: int
+    kernel: Kernels
+    parse: Callable[[str], str | None]
+
+    @property
+    def stack(self) -> Int64:
+        """New scratch space for a kernel, which threads must not share."""
+        return np.empty(MAX_DEPTH, np.int64)
+
+    @property
+    def words(self) -> Int64:
+        """The eight bytes from each offset on, so that a kernel can compare them at once."""
+        return np.ndarray(max(len(self.data) - 7, 0), np.int64, self.data, strides=(1,))
+
+    def text(self, start: int, end: int) -> str:
+        """Decodes a range of bytes."""
+        return self.data[start:end].decode("utf-8", "replace")
+
+    def gather(self, spans: Int64) -> pa.LargeStringArray:
+        """Copies the given ranges into an array of strings. O(bytes)."""
+        out, ends = np.empty(int((spans[:, 1] - spans[:, 0]).sum()), np.uint8), np.zeros(len(spans) + 1, np.int64)
+        self.kernel.gather(self.data, spans, out, ends[1:])
+        return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
+
+    def canonical(self, spans: Int64, as_numbers: bool) -> tuple[Int8, Int64, pa.LargeStringArray]:
+        """Returns each value's kind and number, and the JSON of those that are TEXT. See the kernel. O(bytes)."""
+        sizes = spans[:, 1] - spans[:, 0]
+        longest = int(sizes.max(initial=0))
+        out, marks = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8), np.empty((longest, 2), np.int64)
+        kind, number, ends = np.empty(len(spans), np.int8), sizes, np.empty(len(spans) + 1, np.int64)
+        ends[0] = 0
+        count = self.kernel.canonical(
+            self.data, self.json, spans, int(as_numbers), kind, number, out, ends[1:], self.stack, marks
+        )
+        return kind, number, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
+
+
+class Part(NamedTuple):
+    """Consecutive rows of a `JsonColumn`.
+
+    Attributes
+    ----------
+    kind: NULL, INTEGER, TEXT or OTHER.
+    number: the integer, or the index into `texts` or `others`, in as few bytes as possible.
+    bad: the rows whose value cannot be read, with the reason. They are NULL.
+    """
+
+    kind: Int8
+    number: NDArray[Any]
+    texts: pa.Array = NO_TEXTS
+    others: Sequence[str] = ()
+    bad: Sequence[tuple[int, str]] = ()
+
+    @classmethod
+    def absent(cls, rows: int) -> Part:
+        """Returns rows without a value. They take no memory."""
+        zeros = np.broadcast_to(np.int8(0), rows)
+        return cls(zeros, zeros)
+
+    @classmethod
+    def of(cls, source: Source, spans: Int64, is_remark: bool = False) -> Part:
+        """Reads the values in the given ranges, of which negative ones are absent. O(bytes).
+
+        is_remark: whether to keep an unreadable value as a string.
+        """
+        kind, number, texts = source.canonical(spans, as_numbers=True)
+        if len(texts):
+            encoded = texts.dictionary_encode()
+            number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(encoded.indices)
+        others: list[str] = []
+        bad: list[tuple[int, str]] = []
+        parsed: dict[str, tuple[int, int]] = {}
+        for row in np.flatnonzero(kind == OTHER).tolist():
+            text = source.text(*spans[row].tolist())
+            try:
+                kind[row], number[row] = parsed.get(text) or parsed.setdefault(text, _parse(source, text, others))
+            except ValueError as error:
+                if is_remark:
+                    kind[row], number[row] = parsed[text] = OTHER, len(others)
+                    others.append(json.dumps(text, ensure_ascii=False))
+                else:
+                    kind[row] = NULL
+                    bad.append((row, str(error)))
+        return cls(kind, narrow(number), encoded.dictionary if len(texts) else NO_TEXTS, others, bad)
+
+
+def _parse(source: Source, text: str, others: list[str]) -> tuple[int, int]:
+    """Returns the kind and the number of a value that the kernel did not read."""
+    value = source.parse(text)
+    if value is None:
+        return NULL, 0
+    if (number := as_int(value)) is not None:
+        return INTEGER, number
+    others.append(value)
+    return OTHER, len(others) - 1
+
+
+def narrow(numbers: NDArray[Any]) -> NDArray[Any]:
+    """Returns a copy of integers in the smallest signed type that holds them."""
+    largest = max(int(numbers.max(initial=0)), -int(numbers.min(initial=0)) - 1)
+    return numbers.astype(np.min_scalar_type(-largest - 1))
+
+
+def row_ranges(rows: int) -> list[slice]:
+    """Divides rows into ranges that are converted side by side."""
+    return [slice(start, start + ROWS) for start in range(0, max(rows, 1), ROWS)]
+
+
+class JsonColumn:
+    """A column whose values are absent, integers, or canonical JSON."""
+
+    def __init__(self, parts: Sequence[Part]) -> None:
+        self.parts = parts
+
+    @classmethod
+    def of(cls, source: Source, spans: Int64, bad: Bad) -> JsonColumn:
+        """Reads the values in the given ranges. A negative range is absent, and an unreadable one goes to `bad`."""
+        return cls(parallel_map(lambda rows: Part.of(source, spans[rows]), row_ranges(len(spans)))).report(bad)
+
+    def report(self, bad: Bad) -> JsonColumn:
+        """Passes the rows that cannot be read to `bad`, and returns the column."""
+        start = 0
+        for part in self.parts:
+            for row, reason in part.bad:
+                bad(start + row, reason)
+            start += len(part.kind)
+        return self
+
+    @cached_property
+    def kind(self) -> Int8:
+        """Each row's NULL, INTEGER, TEXT or OTHER."""
+        return np.concatenate([part.kind for part in self.parts])
+
+    @property
+    def is_number(self) -> bool:
+        """Whether all values are integers."""
+        return not any(len(part.texts) or part.others for part in self.parts)
+
+    def column(self) -> Column:
+        """Returns integers if all values are integers, and canonical JSON otherwise. O(n log n)."""
+        if not self.is_number:
+            return self._as_texts()
+        return Column(np.concatenate([part.number for part in self.parts], dtype=np.int64), self._valid())
+
+    def _valid(self) -> NDArray[np.bool_] | None:
+        return None if self.kind.all() else self.kind != NULL
+
+    def _as_texts(self) -> Column:
+        """Returns all values as JSON. The dictionary has what the kernel wrote, then integers, then the others."""
+        parts = self.parts
+        owned = [part.number[part.kind == INTEGER] for part in parts]
+        numbers, places = factorize(np.concatenate(owned))
+        spelled = pa.array(numbers).cast(pa.large_string())
+        others = pa.array([text for part in parts for text in part.others], pa.large_string())
+        encoded = pa.concat_arrays([*(part.texts for part in parts), spelled, others]).dictionary_encode()
+        table, codes = numbers_of(encoded.indices), np.empty(len(self.kind), np.int32)
+        texts, integers, rest = np.split(table, [len(table) - len(others) - len(numbers), len(table) - len(others)])
+        unfilled = codes
+        for part, own in zip(parts, owned, strict=True):
+            out, unfilled = np.split(unfilled, [len(part.kind)])
+            if len(own) == len(out):
+                out[:] = integers[places[: len(own)]]
+            else:
+                out[:] = np.take(texts, part.number, mode="clip") if len(texts) else -1
+                out[part.kind == NULL] = -1
+                out[part.kind == INTEGER] = integers[places[: len(own)]]
+                out[part.kind == OTHER] = rest[part.number[part.kind == OTHER]]
+            texts, places, rest = texts[len(part.texts) :], places[len(own) :], rest[len(part.others) :]
+        return Column(codes, self._valid(), encoded.dictionary.cast(pa.string()))
+
+    def names(self) -> Column:
+        """Returns the values with the quotes removed from strings. Other values stay JSON."""
+        return _unquoted(self._as_texts())
+
+    def key(self) -> Column:
+        """Returns the values as keys: integers or plain strings if all have that type, and JSON otherwise."""
+        column = self.column()
+        if column.texts is None or not all(text.startswith('"') for text in column.texts.to_pylist()):
+            return column
+        return _unquoted(column)
+
+
+def _unquoted(column: Column) -> Column:
+    assert column.texts is not None, "JSON is text"
+    texts = column.texts.to_pylist()
+    names = [text if text[0] != '"' else json.loads(text) if "\\" in text else text[1:-1] for text in texts]
+    if len(set(names)) < len(names):
+        return coded(names, column.values)
+    return Column(column.values, column.valid, pa.array(names, pa.string()))

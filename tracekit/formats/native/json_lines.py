@@ -1,0 +1,121 @@
+"""Splits the lines of a Recorder's log into fields in bulk. Only the odd lines become Python objects."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Collection
+from typing import Any, NamedTuple
+
+import numpy as np
+import orjson
+
+from tracekit.base.arrays import Int64, unique
+from tracekit.formats.json_fields import repeated_keys
+from tracekit.formats.native.json_cells import Cells, JsonText, Table, has_long_number, loads_exactly
+from tracekit.formats.pieces import Piece
+
+DECLARES, COMPLETE = "tracekit.", "tracekit.complete"
+
+
+class Lines(NamedTuple):
+    """Some lines, parsed one by one.
+
+    Attributes
+    ----------
+    rows: the value of each line, or None if it is not valid JSON.
+    ambiguous: by line number, a field that the line gives two values.
+    """
+
+    numbers: list[int]
+    texts: list[bytes]
+    rows: list[Any]
+    ambiguous: dict[int, str]
+
+
+class Events(NamedTuple):
+    """The events of a piece.
+
+    Attributes
+    ----------
+    fields: in order of appearance.
+    others: the lines that are not events, the events next to them, and the first and the last event. That is all that
+        it takes to read the metadata and to tell which lines were torn.
+    """
+
+    numbers: Int64
+    fields: dict[str, Cells]
+    others: Lines
+
+
+def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | None:
+    """Returns the events of a piece, or None if it must be read line by line. O(bytes).
+
+    guarded: the fields that make a line ambiguous if it has two values for one. work: as for `kernels`.
+    """
+    spans = np.stack([np.append(0, piece.feeds + 1), np.append(piece.feeds, len(piece.data))], axis=1)[: piece.lines]
+    if (table := JsonText(piece.data, work, loads_exactly).objects(spans)) is None:
+        return None
+    is_event = table.good & table.has("kind")
+    odd = np.flatnonzero(~is_event & (spans[:, 1] > spans[:, 0]))
+    lines = _lines_at(piece, spans, odd)
+    repeated = repeated_keys(piece.texts().take(odd), guarded) if len(odd) else {}
+    ambiguous = {lines.numbers[row]: name for row, name in repeated.items()}
+    events = {int(odd[k]): row for k, row in enumerate(lines.rows) if k not in repeated and _is_event(row)}
+    is_event[list(events)] = True
+    if refused := {place: row for place, row in events.items() if not table.good[place]}:
+        table = _with_plain_lines(piece, spans, refused, work)
+        if table is None or not table.good[is_event].all():
+            return None
+    places = np.flatnonzero(is_event)
+    after = np.searchsorted(places, odd)
+    near = np.clip(np.concatenate([[0, len(places)], after - 1, after]), 0, len(places) - 1)
+    others = _lines_at(piece, spans, unique(np.append(odd, places[near]) if len(places) else odd))
+    firsts = [has.argmax() for name in table.names if (has := table.has(name) & is_event).any()]
+    examples = _lines_at(piece, spans, unique(np.array(firsts, np.int64))).rows
+    rows = None if is_event.all() else places
+    fields = {name: table.column(name, rows) for name in dict.fromkeys(name for row in examples for name in row)}
+    return Events(places + piece.line, fields, others._replace(ambiguous=ambiguous))
+
+
+def _lines_at(piece: Piece, spans: Int64, places: Int64) -> Lines:
+    texts = [piece.data[start:end] for start, end in spans[places].tolist()]
+    return Lines((places + piece.line).tolist(), texts, parse_lines(texts), {})
+
+
+def _with_plain_lines(piece: Piece, spans: Int64, rows: dict[int, Any], work: int) -> Table | None:
+    """Splits the lines again, with some of them written anew: without repeated keys or unusual numbers."""
+    texts = [json.dumps(row, ensure_ascii=False).encode() for row in rows.values()]
+    spans, sizes = spans.copy(), np.array([len(text) for text in texts])
+    spans[list(rows), 1] = ends = len(piece.data) + np.cumsum(sizes)
+    spans[list(rows), 0] = ends - sizes
+    return JsonText(b"".join([piece.data, *texts]), work, loads_exactly).objects(spans)
+
+
+def _is_event(row: Any) -> bool:
+    return type(row) is dict and not is_header(row)
+
+
+def is_header(row: dict[str, Any]) -> bool:
+    """Whether a line is metadata and not an event."""
+    return "kind" not in row and any(key.startswith(DECLARES) for key in row)
+
+
+def parse_object(line: bytes) -> dict[str, Any] | None:
+    """Parses a line. Returns None unless it is a JSON object."""
+    try:
+        row = orjson.loads(line)
+        if has_long_number(line):
+            row = json.loads(line)
+    except (ValueError, RecursionError):
+        return None
+    return row if isinstance(row, dict) else None
+
+
+def parse_lines(lines: list[bytes]) -> list[Any]:
+    """Parses lines of JSON. An invalid line gives None."""
+    if not has_long_number(b"\n".join(lines)):
+        try:
+            return list(map(orjson.loads, lines))
+        except ValueError:
+            pass
+    return [parse_object(line) for line in lines]
