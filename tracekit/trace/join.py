@@ -234,6 +234,7 @@ def _concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyC
         return _concatenate_lists(parts, rows)
     arrays = [pa.nulls(n) if p is None else _scalars(p) for p, n in zip(parts, rows, strict=True)]
     kinds = {a.type for a in arrays} - {pa.null()}
+    kinds -= {pa.int32()} if pa.int64() in kinds else set()  # Only some logs' clocks are stored in 32 bits.
     numbers = pa.float64() if kinds == {pa.int64(), pa.float64()} else pa.string()
     target = kinds.pop() if len(kinds) == 1 else numbers
     if pa.types.is_dictionary(target) or target == pa.string():
