@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection
+from functools import partial
 
 import numpy as np
 import pyarrow as pa
@@ -12,6 +13,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
+from tracekit.formats.captures import by_slices, extract_groups
 from tracekit.trace.columns import numbers_of
 
 MAX_LENGTH = 4000
@@ -50,11 +52,12 @@ class Expression:
 
     def found_in(self, texts: pa.Array) -> NDArray[np.bool_]:
         """Returns which strings contain a match. A null does not."""
-        return numbers_of(pc.match_substring_regex(texts, self.text).fill_null(False))
+        pieces = by_slices(partial(pc.match_substring_regex, pattern=self.text), texts)
+        return np.concatenate([numbers_of(piece.fill_null(False)) for piece in pieces])
 
     def extract(self, texts: pa.Array) -> pa.StructArray:
         """Returns the groups of each string's first match, or null if it has none. O(characters)."""
-        return pc.extract_regex(texts, self.text)
+        return extract_groups(texts, self.text)
 
 
 def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: bool = False) -> Expression:

@@ -8,6 +8,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
+from tracekit.formats.captures import extract_groups
 from tracekit.formats.times import iso_column
 from tracekit.trace.columns import numbers_of
 
@@ -56,7 +57,7 @@ def find_stamps(lines: pa.Array) -> Stamps:
         missing = texts.is_null()
         if not texts.null_count:
             break
-        parts = pc.extract_regex(lines.filter(missing), layout)
+        parts = extract_groups(lines.filter(missing), layout)
         if parts.null_count < len(parts):
             found, with_year = _as_iso(parts)
             texts, has_year = pc.replace_with_mask(texts, missing, found), has_year and with_year
@@ -69,7 +70,7 @@ def find_stamps(lines: pa.Array) -> Stamps:
 
 
 def _since_1970(lines: pa.Array) -> pa.Array:
-    numbers = pc.struct_field(pc.extract_regex(lines, SINCE_1970), [0]).cast(pa.float64())
+    numbers = pc.struct_field(extract_groups(lines, SINCE_1970), [0]).cast(pa.float64())
     microseconds = pc.multiply(numbers, pc.if_else(pc.less(numbers, 1e11), 1e6, 1e3))
     texts = pc.round(microseconds).cast(pa.int64()).cast(pa.timestamp("us")).cast(pa.string())
     return pc.binary_join_element_wise(texts, "Z", "")

@@ -195,8 +195,7 @@ def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Arra
         lines = slices(data, starts)
         only_trailing_empty = len(filled) and filled[-1] == len(filled) - 1
         return filled + 1, lines[: len(filled)] if only_trailing_empty else lines.take(pa.array(filled))
-    lines_and_feeds = slices(data, np.stack([starts, ends], axis=1).reshape(-1))
-    return filled + 1, lines_and_feeds.take(pa.array(2 * filled))
+    return filled + 1, slices(data.replace(b"\n", b""), starts[filled] - filled)
 
 
 def joined_lines(texts: pa.Array) -> bytes:

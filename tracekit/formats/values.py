@@ -27,6 +27,7 @@ Codes = NDArray[np.int32]
 EXACT = 2**53
 """A float64 holds every integer below this exactly."""
 SAMPLE = 200
+LONG = 1 << 16
 _NOT_FOR_ORJSON = re.compile(r"[0-9]{20}|[0-9][.eE]|NaN|Infinity")
 
 
@@ -53,29 +54,36 @@ class Values:
 
     @classmethod
     def of_texts(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
-        """Builds a column from strings. Nulls are absent."""
+        """Builds a column from strings. Equal strings get one code, and nulls are absent."""
         column = _encode(texts)
         return cls(column.values, column.texts, unique=True)
 
     @classmethod
-    def of_json(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
-        """Builds a column by parsing JSON strings. Nulls and ``null`` are absent."""
+    def of_bulk(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
+        """Does what `of_texts` does for a column whose codes are never compared, such as times or messages.
+
+        If its strings are mostly distinct, equal ones may get different codes.
+        """
+        if not _mostly_distinct(texts := _combine_chunks(texts)):
+            return cls.of_texts(texts)
+        present = numbers_of(texts.is_valid())
+        codes = np.where(present, np.cumsum(present, dtype=np.int32) - 1, -1).astype(np.int32, copy=False)
+        return cls(codes, texts.drop_null().cast(pa.string()))
+
+    @classmethod
+    def of_json(cls, texts: pa.Array | pa.ChunkedArray, bulk: bool = False) -> Values:
+        """Builds a column by parsing JSON strings. Nulls and ``null`` are absent. bulk: see `of_bulk`."""
         if len(set(texts[:SAMPLE].to_pylist())) > SAMPLE // 2:
             numbers = _numbers(_combine_chunks(texts))  # mostly distinct, like times, so a dictionary would not pay
             if numbers is not None:
                 present = numbers_of(numbers.is_valid())
                 return cls(np.where(present, np.arange(len(numbers)), -1).astype(np.int32), numbers.fill_null(0))
-        column = _encode(texts)
-        codes, distinct = column.values, column.texts
-        assert distinct is not None, "as encoded"
-        null = pc.index(distinct, "null").as_py()
-        if null >= 0:
-            codes = np.where(codes == null, -1, codes - (codes > null)).astype(np.int32)
-            distinct = pa.concat_arrays([distinct[:null], distinct[null + 1 :]])
-        parsed = _parse_all(distinct)
+        strings = cls.of_bulk(texts) if bulk else cls.of_texts(texts)
+        strings = strings.only(~strings.among(("null",)))
+        parsed = _parse_all(strings.distinct)
         if isinstance(parsed, list):
-            return cls.of(codes, parsed)
-        return cls(codes, parsed, unique=pa.types.is_string(parsed.type))
+            return cls.of(strings.codes, parsed)
+        return cls(strings.codes, parsed, unique=strings.unique and pa.types.is_string(parsed.type))
 
     @classmethod
     def of(cls, codes: Codes, items: list[Any]) -> Values:
@@ -181,7 +189,10 @@ class Values:
             return self
         if not self.present.any():
             return other
-        codes = np.where(missing, other.codes + len(self.items), self.codes).astype(np.int32)
+        codes = np.where(missing, other.codes + len(self.distinct), self.codes).astype(np.int32)
+        kinds = [None if isinstance(v.distinct, list) else v.distinct.type for v in (self, other)]
+        if kinds[0] == kinds[1] and kinds[0] in (pa.string(), pa.int64()):
+            return Values(codes, pa.concat_arrays([self.distinct, other.distinct]))
         return Values.of(codes, [*self.items, *other.items])
 
 
@@ -222,6 +233,14 @@ def integers(texts: pa.Array) -> pa.Array | None:
 def _parse_float(text: str) -> int | float | str:
     number = float(text)
     return whole(number) if math.isfinite(number) else text
+
+
+def _mostly_distinct(texts: pa.Array) -> bool:
+    """Whether a long column has so many distinct strings that a dictionary would not pay."""
+    if len(texts) < LONG or texts.type not in (pa.string(), pa.large_string()) or texts.nbytes >= 2**31:
+        return False
+    sample = texts[len(texts) // 2 :][: LONG // 2]
+    return bool(2 * pc.count_distinct(sample).as_py() > len(sample))
 
 
 def _encode(texts: pa.Array | pa.ChunkedArray) -> Column:

@@ -19,6 +19,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
+from tracekit.formats.captures import extract_groups
 from tracekit.formats.text import joined_lines, read_bytes, split_lines, strip_colours
 from tracekit.inputs.memory_files import MemoryPath, Origin
 from tracekit.inputs.wrappers import NO_BREAK_SPACE, OWN_TIME, SAMPLE, Wrapper, is_pasted, wrapper_of
@@ -131,7 +132,7 @@ def _remove(wrapper: Wrapper, lines: Lines) -> Lines:
 def _from_prefix(start: str, texts: pa.Array) -> Fields:
     fields = {"text": pc.replace_substring_regex(texts, start, "", max_replacements=1)}
     if names := list(re.compile(start).groupindex):
-        captures = pc.extract_regex(texts, start)
+        captures = extract_groups(texts, start)
         for position, name in enumerate(names):
             cells = pc.struct_field(captures, [position])
             fields[name] = pc.if_else(pc.equal(cells, ""), None, cells)

@@ -14,6 +14,7 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
+import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
@@ -40,12 +41,13 @@ from tracekit.mappings.damage import without_damaged
 from tracekit.mappings.events import Events, operations_as_events
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import MappingFile, Source, at, braces, load_mapping
-from tracekit.mappings.rows import Table, read_table
+from tracekit.mappings.patterns import Pattern
+from tracekit.mappings.rows import PAIRS, Table, read_table
 from tracekit.mappings.templates import UNFITTED
 from tracekit.mappings.timing import INSTANTS, Timeline, guess_unit
 from tracekit.mappings.unmapped import close_account, keep_understood, only_calls, require_events
 from tracekit.trace.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, numbers_of
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching, numbers_of
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
@@ -58,7 +60,7 @@ WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "
 
 
 def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
-    """Reads the file's execution with a mapping, at about 500,000 rows per second.
+    """Reads the file's execution with a mapping.
 
     A row without a process or a kind is skipped. So is a single value that has the wrong type or no translation.
 
@@ -78,7 +80,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         plain = data if mapping.layout.keep_colours else strip_colours(data)
         rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain)
         paths = [column for source in mapping.sources for column in source.paths]
-        table = read_table(plain, mapping.layout, path, paths, rejects)
+        table = read_table(plain, mapping.layout, path, paths, rejects, _bulk_columns(mapping))
         guesses = Guesses(mapping, partial(read_with, path, data=data))
         if mapping.servers is not None:
             from tracekit.mappings.servers import Servers
@@ -95,6 +97,13 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Tr
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         return close_account(_apply(path, guesses, table, rejects), table, mapping, rejects)
+
+
+def _bulk_columns(mapping: MappingFile) -> set[str]:
+    """Returns the columns that are only parsed as times, or cut up by templates or into pairs."""
+    times = {path for source in mapping.sources if source.target in TIME_TARGETS for path in source.paths}
+    others = {path for source in mapping.sources if source.target not in TIME_TARGETS for path in source.paths}
+    return set() if mapping.servers else {*times, *mapping.layout.templates, PAIRS} - others
 
 
 def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
@@ -196,6 +205,13 @@ def first_capture(groups: Mapping[str, str] | None) -> str | None:
     return next(filter(None, (groups or {}).values()), None)
 
 
+def _first_captures(pattern: Pattern, values: Values) -> Values:
+    """Does what `first_capture` does, for a column."""
+    groups = pattern.extract(values.distinct if values.is_text else pa.array(values.labels, pa.string())).flatten()
+    cut = Values.of_texts(pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups)))
+    return Values(np.append(cut.codes, np.int32(-1))[values.codes], cut.distinct, unique=True)
+
+
 def _suggest_kind_column(table: Table, name: str) -> str | None:
     """Suggests the column whose values look most like kinds."""
     best, most, held = "", 0, Counter[str]()
@@ -256,8 +272,7 @@ class _Reader:
         values = self.select(source)
         applies, found = np.ones(len(values), np.bool_), values.present
         if source.pattern is not None:
-            cut = source.pattern.extract(pa.array(values.labels, pa.string())).to_pylist()
-            values = Values.of(values.codes, [first_capture(groups) for groups in cut])
+            values = _first_captures(source.pattern, values)
         if source.base is not None or source.bits is not None:
             values = self.transform(
                 source, values, lambda item: _unpack(item, source.base or 10, source.bits), "not a number"
@@ -484,13 +499,15 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     items = values.distinct
     if isinstance(items, pa.Array) and pa.types.is_integer(items.type):
         return _expand(values, items, pa.int64())
-    kinds = set(map(type, values.items))
     if target == "op":
-        numbers = {text: place for place, text in enumerate(dict.fromkeys(values.labels))}
-        return _expand(values, [numbers[text] for text in values.labels], pa.int64())
+        labels = values.distinct if values.is_text else pa.array(values.labels, pa.string())
+        return _expand(values, labels.dictionary_encode().indices.cast(pa.int64()), pa.int64())
+    kinds = {str} if values.is_text and len(items) else set(map(type, values.items))
     if target not in FIELD and target not in domain_fields() and kinds in ({bool}, {float}, {int, float}):
         return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
     as_json = target == "value" or (target == "key" and kinds != {str})
+    if as_json and values.is_text and not matching(items, r'["\\\x00-\x1f]').any():
+        return _expand(values, pc.binary_join_element_wise('"', items, '"', ""), pa.string())
     if as_json or not values.is_text:
         return _expand(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
     return _expand(values, values.distinct, pa.string())
@@ -505,12 +522,23 @@ def _parse_strings(values: Values, *, as_json: bool, singly: bool) -> Values:
     if values.is_text and (numbers := integers(values.distinct)) is not None:
         return Values(values.codes, numbers)
     if singly:
-        return values.map(_cell)
+        return _parse_cells(values)
     try:
         items = [parse(text) for text in values.labels]
     except (ValueError, RecursionError):
         return values
     return Values.of(values.codes, items) if as_json or set(map(type, items)) <= {int} else values
+
+
+def _parse_cells(values: Values) -> Values:
+    """Applies `_cell` to each value. Integers, and strings that cannot be JSON, need no loop."""
+    if values.is_text:
+        values = values.only(~values.among(("null",)))
+        if (numbers := integers(values.distinct)) is not None and len(numbers):
+            return Values(values.codes, numbers)
+        if not matching(values.distinct, r'^(?:[\[{"]|-?\d[\d.]*$|true$|false$)').any():
+            return values
+    return values.map(_cell)
 
 
 def _cell(item: Any) -> Any:

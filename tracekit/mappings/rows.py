@@ -5,8 +5,7 @@ from __future__ import annotations
 import csv
 import json
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial, reduce
 from pathlib import Path
 from typing import Any
@@ -21,7 +20,7 @@ from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import Task, parallel_map
 from tracekit.errors import TracekitError
-from tracekit.formats.expressions import Expression
+from tracekit.formats.captures import SLICE, bytes_of, values_of_key
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
 from tracekit.formats.text import (
     CLOSES_QUOTE,
@@ -31,6 +30,7 @@ from tracekit.formats.text import (
     MAX_TITLE_LINES,
     Rejects,
     is_prose,
+    joined_lines,
     split_lines,
     strip_colours,
 )
@@ -45,11 +45,10 @@ from tracekit.trace.trace import IGNORED
 
 PathSteps = list[tuple[str, str | None]]
 
-SLICE = 1 << 16
-"""Rows that one thread handles at once."""
 FILE, PATH = "@file", "@path"
 PAIRS = "pairs"
 """The ``key=value`` pairs in a pattern's group of this name also become columns."""
+_SPACES = np.isin(np.arange(256), list(b"\t\n\f\r "))
 _STEP = re.compile(r"(?:^|\.)([^.\[\]]+)|\[(\d{0,9}|#)\]")
 
 
@@ -136,7 +135,7 @@ class JsonTable(Table):
         self.load([path])
         return self.columns[path]
 
-    def load(self, paths: Iterable[str]) -> None:
+    def load(self, paths: Iterable[str], bulk: Collection[str] = ()) -> None:
         """Loads several columns in one pass, which is much faster. Raises ValueError if a row is not JSON."""
         wanted = {path: _split(path) for path in dict.fromkeys(paths) if path not in self.columns}
         readings = {
@@ -148,9 +147,10 @@ class JsonTable(Table):
         }
         if not readings:
             return
-        columns = _extract(
-            self.texts, list(dict.fromkeys(reading for choices in readings.values() for reading in choices))
-        )
+        every = list(dict.fromkeys(reading for choices in readings.values() for reading in choices))
+        compared = {reading for path, choices in readings.items() if path not in bulk for reading in choices}
+        found = zip(_extract(self.texts, every), (reading not in compared for reading in every), strict=True)
+        columns = dict(zip(every, _each_column(Values.of_json, list(found)), strict=True))
         for path, (_, rest) in wanted.items():
             *dotted, nested = (columns[reading] for reading in readings[path])
             if rest:
@@ -169,7 +169,7 @@ def _shape(steps: PathSteps) -> str:
     return json.dumps(shape) if steps else ""
 
 
-def _extract(texts: pa.Array, readings: Sequence[tuple[str, str]]) -> dict[tuple[str, str], Values]:
+def _extract(texts: pa.Array, readings: Sequence[tuple[str, str]]) -> list[pa.ChunkedArray]:
     """Extracts the values at JSON pointers, each reduced to its structure if one is given."""
     pointers = ", ".join(_quoted(pointer) for pointer, _ in readings)
     chosen = ", ".join(
@@ -177,9 +177,13 @@ def _extract(texts: pa.Array, readings: Sequence[tuple[str, str]]) -> dict[tuple
         for k, (_, shape) in enumerate(readings, 1)
     )
     table = _query(texts, f"SELECT {chosen} FROM (SELECT json_extract(text, [{pointers}]) AS found FROM log)")
-    return dict(
-        zip(readings, (parallel_map if len(texts) > SLICE else map)(Values.of_json, table.columns), strict=True)
-    )
+    return list(table.columns)
+
+
+def _each_column(build: Callable[[Any, bool], Values], columns: Sequence[tuple[Any, bool]]) -> list[Values]:
+    """Builds columns from their strings and whether they are bulk. Long ones are built in parallel."""
+    is_long = any(len(texts) > SLICE for texts, _ in columns)
+    return list((parallel_map if is_long else map)(lambda column: build(*column), columns))
 
 
 def json_strings(texts: pa.Array, pointers: Sequence[str]) -> list[pa.Array]:
@@ -276,10 +280,13 @@ def _follow(value: Any, steps: PathSteps) -> Any:
     return value
 
 
-def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], rejects: Rejects) -> Table:
+def read_table(
+    data: bytes, layout: Layout, file: Path, paths: Sequence[str], rejects: Rejects, bulk: Collection[str] = ()
+) -> Table:
     """Reads the rows of a log, except those that the mapping ignores.
 
     paths: the columns that will be needed. Loading others later is slower.
+    bulk: the columns whose codes are never compared; see `Values.of_bulk`.
     """
     keep_ends = layout.kind == "jsonl" and not any(rule.expression for rule in layout.filters)
     lines, texts = split_lines(data if layout.keep_colours else strip_colours(data), keep_ends=keep_ends)
@@ -290,7 +297,7 @@ def read_table(data: bytes, layout: Layout, file: Path, paths: Sequence[str], re
         if kept.expression is not None:
             lines, texts = _select_lines(kept.expression.found_in(texts) == kept.keep, lines, texts, rejects, IGNORED)
     read = {"jsonl": _jsonl, "csv": _csv, "text": _text}[layout.kind]
-    return select_rows(read(lines, texts, layout, wanted, rejects), layout, file, rejects)
+    return select_rows(read(lines, texts, layout, wanted, bulk, rejects), layout, file, rejects)
 
 
 def _first_names(paths: Sequence[str]) -> set[str]:
@@ -335,30 +342,32 @@ def _matches(texts: pa.Array, expression: str) -> Bool:
     return numbers_of(pc.match_substring_regex(texts, expression))
 
 
-def _jsonl(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
+def _jsonl(
+    lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], bulk: Collection[str], rejects: Rejects
+) -> Table:
     """Reads one object per line or record, and skips those that give two values to a key that the mapping reads."""
     search = Task(partial(repeated_keys, texts, _first_names(paths)))
-    table = _objects(lines, texts, paths, rejects)
+    table = _objects(lines, texts, paths, bulk, rejects)
     repeated = search.result()
     for row, key in repeated.items():
         rejects.add(int(lines[row]), REPEATED_KEY.format(key), texts[row].as_py().strip())
     return table.take(np.flatnonzero(~isin(table.lines, lines[list(repeated)]))) if repeated else table
 
 
-def _objects(lines: Int64, texts: pa.Array, paths: Sequence[str], rejects: Rejects) -> Table:
+def _objects(lines: Int64, texts: pa.Array, paths: Sequence[str], bulk: Collection[str], rejects: Rejects) -> Table:
     objects = numbers_of(pc.starts_with(texts, "{"))
     if not objects.all():
         filled = ~_matches(texts, r"^\s*$")
         lines, texts = lines[filled], texts.filter(pa.array(filled))
     table = JsonTable(lines, texts, {})
     try:
-        table.load(paths)
+        table.load(paths, bulk)
     except ValueError:
         good = numbers_of(_query(texts, "SELECT json_valid(text) FROM log").column(0).combine_chunks())
         rejects.doubt(lines[~good])
         lines, texts = _select_lines(good, lines, texts, rejects, "not JSON")
         table = JsonTable(lines, texts, {})
-        table.load(paths)
+        table.load(paths, bulk)
     if not objects.all():
         objects = _matches(texts, r"^\s*\{")
         rejects.doubt(lines[~objects & ~_matches(texts, r"^\s*\[")])
@@ -367,81 +376,82 @@ def _objects(lines: Int64, texts: pa.Array, paths: Sequence[str], rejects: Rejec
     return table
 
 
-def _text(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
+def _text(
+    lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], bulk: Collection[str], rejects: Rejects
+) -> Table:
     assert layout.pattern is not None, "text has a pattern"
-    parallel = isinstance(layout.pattern, Expression)  # backtracking has one time limit for the whole log
-    captures = _by_slices(layout.pattern.extract, texts) if parallel else layout.pattern.extract(texts)
+    captures = layout.pattern.extract(texts)
     matched = numbers_of(captures.is_valid())
-    others = ~matched & ~_matches(texts, r"^\s*$")
+    others = ~matched
+    others[others] = ~_matches(texts.filter(pa.array(others)), r"^\s*$")
     if layout.ignore_rest is not None:
         ignored = others & layout.ignore_rest.found_in(texts)
         _select_lines(~ignored, lines, texts, rejects, IGNORED)
         others &= ~ignored
     rejects.doubt(lines[others])
     _select_lines(~others, lines, texts, rejects, "the pattern does not match")
-    captures = captures.filter(pa.array(matched))
-    columns = {name: _cells(pc.struct_field(captures, [k])) for k, name in enumerate(layout.pattern.groups)}
+    if not matched.all():
+        lines, texts, captures = lines[matched], texts.filter(pa.array(matched)), captures.filter(pa.array(matched))
+    groups = dict(zip(layout.pattern.groups, captures.flatten(), strict=True))
+    columns = _columns(groups, bulk)
     if PAIRS in columns:
-        pairs = pc.struct_field(captures, [layout.pattern.groups.index(PAIRS)])
-        for name in dict.fromkeys(name for path in paths for name in (path, path.partition(".")[0])):
-            values = Values.absent(len(captures)) if name in columns else _value_of_key(pairs, name)
-            if values.present.any():
-                columns[name] = values
-    table = Table(lines[matched], texts.filter(pa.array(matched)), columns)
+        keys = dict.fromkeys(name for path in paths for name in (path, path.partition(".")[0]) if name not in columns)
+        found = _columns({key: values_of_key(groups[PAIRS], key) for key in keys}, bulk)
+        columns |= {key: values for key, values in found.items() if values.present.any()}
+    table = Table(lines, texts, columns)
     table.load_embedded([path for path in paths if "." in path and path not in columns])
     return table
 
 
-def _by_slices(extract: Callable[[pa.Array], pa.Array], texts: pa.Array) -> pa.Array:
-    """Applies an extraction to slices of the strings in parallel."""
-    pieces = [texts.slice(start, SLICE) for start in range(0, len(texts), SLICE)]
-    with ThreadPoolExecutor() as threads:
-        return pa.concat_arrays(list(threads.map(extract, pieces or [texts])))
+def _columns(cells: Mapping[str, pa.Array | pa.ChunkedArray], bulk: Collection[str]) -> dict[str, Values]:
+    return dict(zip(cells, _each_column(_cells, [(texts, name in bulk) for name, texts in cells.items()]), strict=True))
 
 
-def _value_of_key(pairs: pa.Array, key: str) -> Values:
-    """Returns the value after ``key=`` or ``key:`` anywhere in a line: quoted, a list, an object, or one word.
-
-    A number may also follow the bare key, as in ``took 5ms``.
-    """
-    value = r"""(?:"(?P<quoted>[^"]*)"|'(?P<single>[^']*)'|(?P<plain>\[[^\]]*\]|\{[^}]*\}|[^\s,;)\]}]*))"""
-    expression = rf"(?:^|[^\w.-]){re.escape(key)}(?:(?:=|'?: ?){value}| (?P<number>\d[\w.]*))"
-    captures = _by_slices(lambda texts: pc.extract_regex(texts, expression), pairs)
-    return reduce(Values.or_else, (_cells(pc.struct_field(captures, [group])) for group in range(4)))
-
-
-def _cells(texts: pa.Array | pa.ChunkedArray) -> Values:
+def _cells(texts: pa.Array | pa.ChunkedArray, bulk: bool) -> Values:
     """Builds a column from strings, trimming whitespace. An empty string is absent."""
-    values = Values.of_texts(texts)
-    if len(values) and pc.any(pc.match_substring_regex(values.distinct, r"^\s|\s$")).as_py():
-        values = Values.of_texts(pc.utf8_trim_whitespace(texts))
+    build = Values.of_bulk if bulk else Values.of_texts
+    values = build(texts)
+    text, offsets = bytes_of(values.distinct)
+    starts, stops = offsets[:-1], offsets[1:]
+    filled = starts < stops
+    if _SPACES[text[starts[filled]]].any() or _SPACES[text[stops[filled] - 1]].any():
+        values = build(pc.utf8_trim_whitespace(texts))
+    elif filled.all():
+        return values
     return values.only(~values.among(("",)))
 
 
-def _csv(lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], rejects: Rejects) -> Table:
+def _csv(
+    lines: Int64, texts: pa.Array, layout: Layout, paths: Sequence[str], bulk: Collection[str], rejects: Rejects
+) -> Table:
     filled = ~_matches(texts, EMPTY_ROW)
     rejects.ignore(lines[~filled])
     lines, texts = lines[filled], texts.filter(pa.array(filled))
-    written = texts.to_pylist()
+    written = texts[: 2 * MAX_TITLE_LINES].to_pylist()
     begin = 0 if layout.columns else _header(written, layout, paths)
     delimiter = _delimiter(written[begin : begin + MAX_TITLE_LINES], layout, paths) if written else ","
     replacements = {0: "\ufffd", 13: " "}  # csv rejects NUL and carriage returns within a line
-    rows = csv.reader(
-        (f"{line.translate(replacements)}\n" for line in written[begin:]), delimiter=delimiter, skipinitialspace=True
-    )
+    rest = (f"{line.translate(replacements)}\n" for line in _each(texts[begin:]))
+    rows = csv.reader(rest, delimiter=delimiter, skipinitialspace=True)
     names = list(layout.columns) or _column_names(next(rows, []), paths)
     _require_distinct([name for name in names if name in paths] if layout.columns else names, lines, begin, rejects)
     rejects.use(lines[begin : begin + rows.line_num])
-    lines, texts, begin = lines[begin:], texts[begin:], begin + rows.line_num
-    cells = _read_with_arrow(written[begin:], len(names), delimiter)
+    lines, texts = lines[begin:], texts[begin:]
+    cells = _read_with_arrow(texts[rows.line_num :], len(names), delimiter)
     places = np.arange(rows.line_num, len(lines))
     if cells is None:
         cells, places = _read_with_csv(rows, lines, len(names), rejects)
         _account_for_long_rows(places, cells, lines, texts, delimiter, rejects)
-    columns = {name: _cells(column) for name, column in zip(names, cells, strict=True)}
+    columns = _columns(dict(zip(names, cells, strict=True)), bulk)
     table = Table(lines[places], texts.take(pa.array(places)), columns)
     table.decimal_comma = delimiter == ";"
     return _without_headers(table, rejects) if len(columns) == len(names) > 1 else table
+
+
+def _each(texts: pa.Array) -> Iterator[str]:
+    """Yields the strings, and converts only about as many as are taken."""
+    for start in range(0, len(texts), 1000):
+        yield from texts[start : start + 1000].to_pylist()
 
 
 def _require_distinct(names: Sequence[str], lines: Int64, header: int, rejects: Rejects) -> None:
@@ -522,14 +532,15 @@ def _column_names(cells: list[str], paths: Sequence[str]) -> list[str]:
     ]
 
 
-def _read_with_arrow(written: list[str], columns: int, delimiter: str) -> list[pa.ChunkedArray] | None:
+def _read_with_arrow(written: pa.Array, columns: int, delimiter: str) -> list[pa.ChunkedArray] | None:
     """Reads the columns with Arrow. Returns None if a row has the wrong number of cells or spans lines."""
-    if not written or not columns or any(f'{delimiter} "' in line for line in written):
+    data = joined_lines(written)
+    if not len(written) or not columns or f'{delimiter} "'.encode() in data:
         return None
     names = [str(place) for place in range(columns)]
     try:
         table = pa_csv.read_csv(
-            pa.BufferReader("\n".join(written).encode()),
+            pa.BufferReader(data),
             pa_csv.ReadOptions(column_names=names),
             pa_csv.ParseOptions(delimiter=delimiter),
             pa_csv.ConvertOptions(column_types=dict.fromkeys(names, pa.string())),

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
+from tracekit.base.threads import parallel_map
+from tracekit.formats.captures import SLICE
 from tracekit.formats.expressions import compile_expression
 from tracekit.formats.values import Values
 from tracekit.mappings.patterns import Pattern
@@ -68,20 +72,28 @@ def _extract(expression: Pattern, texts: pa.Array) -> list[pa.Array]:
 def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
     """Returns `MEANING`, `UNFITTED` and the slots of the first matching template. O(templates × distinct messages)."""
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
-    left, nothing = np.ones(len(texts), np.bool_), pa.nulls(len(texts), pa.string())
-    columns = {MEANING: nothing}
+    left, unfitted = np.arange(len(texts)), texts
+    parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
     for template in templates:
-        fits = left.copy()
-        if left.any():
-            fits[left] = template.expression.found_in(texts.filter(pa.array(left)))
-        left &= ~fits
-        mask = pa.array(fits)
+        fits = template.expression.found_in(unfitted) if len(left) else np.zeros(0, np.bool_)
+        fitted = unfitted.filter(pa.array(fits)) if fits.any() else unfitted[:0]
         if template.meaning:
-            columns[MEANING] = pc.if_else(mask, template.meaning, columns[MEANING])
+            parts[MEANING].append((left[fits], pa.repeat(template.meaning, len(fitted))))
         if names := template.expression.groups:
-            captures = _extract(template.expression, texts.filter(mask))
-            for name, captured in zip(names, captures, strict=True):
-                columns[name] = pc.replace_with_mask(columns.get(name, nothing), mask, captured)
-    columns[UNFITTED] = pc.if_else(pa.array(left), texts, None)
-    rows = pa.array(messages.codes, mask=~messages.present)
-    return {name: Values.of_texts(column.take(rows)) for name, column in columns.items()}
+            for name, captured in zip(names, _extract(template.expression, fitted), strict=True):
+                parts.setdefault(name, []).append((left[fits], captured))
+        if len(fitted):
+            left, unfitted = left[~fits], unfitted.filter(pa.array(~fits))
+    parts[UNFITTED] = [(left, unfitted)]
+    columns = (parallel_map if len(texts) > SLICE else map)(partial(_spread, messages), list(parts.values()))
+    return dict(zip(parts, columns, strict=True))
+
+
+def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:
+    """Builds a column from strings that each belong to a distinct message. Later parts replace earlier ones."""
+    position, count = np.full(len(messages.distinct) + 1, -1), 0
+    for owners, strings in parts:
+        position[owners], count = np.arange(count, count + len(strings)), count + len(strings)
+    rows = position[messages.codes]
+    every = pa.concat_arrays([pa.array([], pa.string()), *(strings for _, strings in parts)])
+    return Values.of_texts(every.take(pa.array(rows, mask=rows < 0)))

@@ -184,6 +184,7 @@ class ColumnReader:
         self.text = is_text(kind)
         self.chunks: list[pa.Array] = []
         self.dictionaries: list[tuple[int, pa.StringArray]] = []
+        self.encoded_here = True
         self.offsets: Int64 | None = None
         self.values: NDArray[Any] | None = None
         self.member_valid: Bool | None = None
@@ -215,6 +216,7 @@ class ColumnReader:
         """Stores codes into the batch's own dictionary, which is usually the same as the previous batch's."""
         assert self.values is not None
         encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
+        self.encoded_here &= encoded is not batch
         self.values[start:end] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = texts if texts.type == pa.string() else texts.cast(pa.string())
@@ -252,7 +254,11 @@ class ColumnReader:
             members = pa.chunked_array(self.chunks, type=None if self.chunks else self.kind.value_type)
             return ListColumn(self.offsets, _members(members), self.valid)
         assert self.values is not None
-        return _encode(self.values, self.dictionaries) if self.text else Column(self.values, self.valid)
+        if not self.text:
+            return Column(self.values, self.valid)
+        texts = _merge_dictionaries(self.values, self.dictionaries)
+        is_clean = (self.encoded_here or len(self.dictionaries) > 1) and not texts.null_count
+        return _text_column(*((self.values, texts) if is_clean else _without_null_text(self.values, texts)))
 
 
 def _members(members: pa.ChunkedArray) -> Column | dict[str, Column]:
@@ -271,18 +277,16 @@ def _flat(array: pa.ChunkedArray) -> Column:
     return column
 
 
-def _encode(codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]) -> Column:
-    """Rewrites the codes to refer to one merged dictionary. Each given dictionary applies from its row on."""
-    if not dictionaries:
-        return Column(codes, None, pa.array([], pa.string()))
-    if len(dictionaries) == 1:
-        return _without_null_text(codes, dictionaries[0][1])
+def _merge_dictionaries(codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]) -> pa.Array:
+    """Returns one dictionary, and rewrites the codes to refer to it. Each given dictionary applies from its row on."""
+    if len(dictionaries) < 2:
+        return dictionaries[0][1] if dictionaries else pa.array([], pa.string())
     pieces = pa.chunked_array([pa.DictionaryArray.from_arrays(_arange(len(texts)), texts) for _, texts in dictionaries])
     unified = pieces.unify_dictionaries().chunks
     ends = [start for start, _ in dictionaries[1:]] + [len(codes)]
     for (start, _), end, piece in zip(dictionaries, ends, unified, strict=True):
         codes[start:end] = np.append(_fill_nulls(piece.indices, -1), np.int32(-1))[codes[start:end]]
-    return _without_null_text(codes, unified[0].dictionary)
+    return unified[0].dictionary
 
 
 def _arange(count: int) -> pa.Int32Array:
@@ -290,13 +294,17 @@ def _arange(count: int) -> pa.Int32Array:
     return pa.Array.from_buffers(pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))])
 
 
-def _without_null_text(codes: NDArray[np.int32], texts: pa.Array) -> Column:
-    """Builds the column, re-encoding it if the dictionary contains a null or a duplicate."""
+def _without_null_text(codes: NDArray[np.int32], texts: pa.Array) -> tuple[NDArray[np.int32], pa.Array]:
+    """Encodes the strings again if the dictionary contains a null or a duplicate."""
     if texts.null_count or len(call_function("unique", [texts])) != len(texts):
         again = pa.DictionaryArray.from_arrays(pa.array(codes, mask=codes < 0), texts).cast(pa.string())
         again = again.dictionary_encode()
         codes = _fill_nulls(again.indices, -1).astype(np.int32)
         texts = again.dictionary
+    return codes, texts
+
+
+def _text_column(codes: NDArray[np.int32], texts: pa.Array) -> Column:
     present = codes >= 0
     return Column(codes, None if present.all() else present, texts)
 

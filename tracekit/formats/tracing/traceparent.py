@@ -19,6 +19,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Assumed
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.captures import extract_groups
 from tracekit.formats.format import Format
 from tracekit.formats.rollovers import without_summer_time
 from tracekit.formats.text import (
@@ -129,7 +130,7 @@ def merge(traces: Sequence[Trace]) -> Trace:
 
 
 def _find(lines: pa.Array, pattern: str) -> pa.Array:
-    return pc.struct_field(pc.extract_regex(lines, pattern), "found").cast(pa.string())
+    return pc.struct_field(extract_groups(lines, pattern), "found").cast(pa.string())
 
 
 def _times(texts: pa.Array, unit: str) -> pa.Array:

@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import isin, unique
 from tracekit.formats import authors
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.captures import extract_groups
 from tracekit.formats.format import Format
 from tracekit.formats.rollovers import without_summer_time
 from tracekit.formats.stamps import find_stamps
@@ -103,7 +104,7 @@ def _with_servers(rows: list[Row], ledger: Ledger, path: Path, reading: int) -> 
     if all(row["process"] for row in rows):
         return rows, []
     lines, at = ledger.texts, np.array([row["line"] - 1 for row in rows])
-    ids = pc.struct_field(pc.extract_regex(lines, MY_ID), [0]).cast(pa.int64()).fill_null(-1)
+    ids = pc.struct_field(extract_groups(lines, MY_ID), [0]).cast(pa.int64()).fill_null(-1)
     time, captions = find_stamps(lines).ns, authors.captions_in(lines)
     piece = np.cumsum(
         authors.goes_back(time, authors.SECOND) | isin(np.arange(len(lines)), list(captions)), dtype=np.int64

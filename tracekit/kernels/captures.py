@@ -1,0 +1,161 @@
+"""Cuts parts out of the strings of an Arrow array: the groups of a regular expression, or the value of a key.
+
+String i is ``text[offsets[i]:offsets[i + 1]]``. A span is a start and a stop in `text`.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Bytes, Int8, Int64
+from tracekit.kernels.engine import kernel
+
+# An instruction is a row of a program: its operation, and the arguments named here.
+RUN = 0
+"""set, least, most: consumes as many bytes of a set as it can, and gives them back one by one."""
+SPLIT = 1
+"""first, second: continues that many instructions ahead, and tries the second if the first fails."""
+JUMP = 2
+"""distance"""
+SAVE = 3
+"""slot: notes the position as the start or stop of a group."""
+BEGIN, END, BOUNDARY, ACCEPT = 4, 5, 6, 7
+
+MATCH, NO_MATCH, UNDECIDED = 0, 1, 2
+STEPS_PER_BYTE, DEPTH = 32, 1024
+"""A string that needs more steps, or more pending choices, is UNDECIDED. That keeps the time linear."""
+
+NEWLINE, SPACE, QUOTE, APOSTROPHE, DASH, DOT, COLON, EQUALS = b"\n \"'-.:="
+OPEN_LIST, CLOSE_LIST, OPEN_OBJECT, CLOSE_OBJECT = b"[]{}"
+DIGITS = np.array([48 <= byte <= 57 for byte in range(256)])
+WORD = np.array([bytes([byte]).isalnum() or byte == ord("_") for byte in range(256)])
+ENDS_VALUE = np.array([byte in b"\t\n\f\r ,;)]}" for byte in range(256)])
+
+
+@kernel
+def match(program: Int64, sets: Bool, text: Bytes, start: int, stop: int, choices: Int64, slots_out: Int64) -> int:
+    """Runs a program on one string, by backtracking.
+
+    choices: a stack. A row is an instruction with the highest and lowest position at which to resume there, or the
+        complement of a slot with the value to restore.
+    """
+    counter, at, depth, steps = 0, start, 0, STEPS_PER_BYTE * (stop - start + 8)
+    while steps > 0 and depth < DEPTH:
+        operation, argument = program[counter, 0], program[counter, 1]
+        succeeds, advance = True, 1
+        steps -= 1
+        if operation == RUN:
+            first, lowest, limit = at, at + program[counter, 2], min(stop, at + program[counter, 3])
+            while at < limit and sets[argument, text[at]]:
+                at += 1
+            steps -= at - first
+            succeeds = at >= lowest
+            if at > lowest:
+                choices[depth, 0], choices[depth, 1], choices[depth, 2] = counter + 1, at - 1, lowest
+                depth += 1
+        elif operation == SPLIT:
+            choices[depth, 0], choices[depth, 1], choices[depth, 2] = counter + program[counter, 2], at, at
+            depth, advance = depth + 1, argument
+        elif operation == JUMP:
+            advance = argument
+        elif operation == SAVE:
+            choices[depth, 0], choices[depth, 1] = ~argument, slots_out[argument]
+            depth, slots_out[argument] = depth + 1, at
+        elif operation == BOUNDARY:
+            succeeds = (at > start and WORD[text[at - 1]]) != (at < stop and WORD[text[at]])
+        elif operation == ACCEPT:
+            return MATCH
+        else:
+            succeeds = at == (start if operation == BEGIN else stop)
+        counter += advance
+        if succeeds:
+            continue
+        while depth and choices[depth - 1, 0] < 0:
+            depth -= 1
+            slots_out[~choices[depth, 0]] = choices[depth, 1]
+        if not depth:
+            return NO_MATCH
+        counter, at = choices[depth - 1, 0], choices[depth - 1, 1]
+        choices[depth - 1, 1] -= 1
+        if at == choices[depth - 1, 2]:
+            depth -= 1
+    return UNDECIDED
+
+
+@kernel
+def match_all(program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_out: Int8, slots_out: Int64) -> None:
+    """Runs a program on each string. One with a line feed or a character outside ASCII is UNDECIDED.
+
+    slots_out: shape (strings, 2 * groups), zero on entry.
+    """
+    choices = np.empty((DEPTH, 3), np.int64)
+    for row in range(len(outcome_out)):
+        start, stop, unusual = offsets[row], offsets[row + 1], False
+        for byte in text[start:stop]:
+            unusual |= (byte > 127) | (byte == NEWLINE)
+        outcome_out[row] = UNDECIDED if unusual else match(program, sets, text, start, stop, choices, slots_out[row])
+
+
+@kernel
+def position_of(text: Bytes, at: int, stop: int, byte: int) -> int:
+    """The first position of a byte from `at` on, or `stop`."""
+    while at < stop and text[at] != byte:
+        at += 1
+    return at
+
+
+@kernel
+def value_at(text: Bytes, at: int, stop: int) -> tuple[int, int]:
+    """The span of a value: what is inside quotes, a list or an object with its brackets, or one word."""
+    first = text[at] if at < stop else SPACE
+    quoted = first in (QUOTE, APOSTROPHE)
+    if quoted or first in (OPEN_LIST, OPEN_OBJECT):
+        close = position_of(text, at + 1, stop, first if quoted else CLOSE_LIST if first == OPEN_LIST else CLOSE_OBJECT)
+        if close < stop:
+            return (at + 1, close) if quoted else (at, close + 1)
+    end = at
+    while end < stop and not ENDS_VALUE[text[end]]:
+        end += 1
+    return at, end
+
+
+@kernel
+def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
+    """The span of the value after ``=`` or ``:``, or of a number after a space. It starts at -1 if there is none."""
+    if at < stop and text[at] == EQUALS:
+        return value_at(text, at + 1, stop)
+    colon = at + 1 if at < stop and text[at] == APOSTROPHE else at
+    if colon < stop and text[colon] == COLON:
+        return value_at(text, colon + 2 if colon + 1 < stop and text[colon + 1] == SPACE else colon + 1, stop)
+    if at + 1 >= stop or text[at] != SPACE or not DIGITS[text[at + 1]]:
+        return -1, -1
+    end = at + 1
+    while end < stop and (WORD[text[end]] or text[end] == DOT):
+        end += 1
+    return at + 1, end
+
+
+@kernel
+def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> None:
+    """Finds the first value of a key in each string. spans_out: shape (strings, 2), zero on entry."""
+    for row in range(len(spans_out)):
+        start, stop = offsets[row], offsets[row + 1]
+        for at in range(start, stop - len(key) + 1):
+            if text[at] != key[0] or (at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH))):
+                continue
+            same = 1
+            while same < len(key) and text[at + same] == key[same]:
+                same += 1
+            begin, end = value_after_key(text, at + same, stop) if same == len(key) else (-1, -1)
+            if begin >= 0:
+                spans_out[row, 0], spans_out[row, 1] = begin, end
+                break
+
+
+@kernel
+def gather(text: Bytes, starts: Int64, offsets: Int64, text_out: Bytes) -> None:
+    """Copies from each start to the string of `text_out` that the offsets delimit."""
+    for row in range(len(starts)):
+        source, target = text[starts[row] :], text_out[offsets[row] : offsets[row + 1]]
+        for at in range(len(target)):
+            target[at] = source[at]
