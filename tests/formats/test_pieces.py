@@ -17,7 +17,7 @@ from tracekit.errors import TracekitError
 from tracekit.formats import edn, json_columns, pieces
 from tracekit.formats.jepsen import history, scan
 from tracekit.formats.json_columns import JsonColumn, Source
-from tracekit.formats.native import json_cells, json_lines, recording, recording_csv
+from tracekit.formats.native import csv_rows, json_cells, json_lines, recording, recording_csv
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import read_bytes
 from tracekit.inputs.memory_files import MemoryPath
@@ -190,3 +190,13 @@ class TestText:
         monkeypatch.setattr("tracekit.formats.compression.MAX_RATIO", 10)
         with pytest.raises(TracekitError, match="TK114"):
             list(Text(file_of(gzip.compress(b"\n" * 5000))).pieces())
+
+
+def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
+    random, header = Random(4), csv_rows.Header(1, ",", ["process", "kind"], False)
+    for _ in range(500):
+        data = "".join(random.choices('""",,,ab \n\n\r\0', k=random.randrange(30))).encode()
+        table, wrong = csv_rows._parse(memoryview(data), header)
+        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), np.empty((0, 2), np.int64))[0] == len(table) + len(
+            wrong
+        )

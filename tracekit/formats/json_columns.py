@@ -202,6 +202,8 @@ class JsonColumn:
             out, unfilled = np.split(unfilled, [len(part.kind)])
             if len(own) == len(out):
                 out[:] = integers[places[: len(own)]]
+            elif (part.kind == TEXT).all():
+                texts.take(part.number, out=out, mode="clip")
             else:
                 out[:] = np.take(texts, part.number, mode="clip") if len(texts) else -1
                 out[part.kind == NULL] = -1

@@ -111,15 +111,17 @@ class Text:
             while True:
                 wanted = max(PIECE, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
                 block = read_block(stream, wanted, self.path)
-                total, data = total + len(block), data + block
+                total += len(block)
                 if total > limit:
                     raise past_limit(str(self.path), limit)
-                self.size = max(self.size, total)
-                if len(block) < wanted:
+                self.size, is_last = max(self.size, total), len(block) < wanted
+                data += block
+                del block  # Its memory serves for the piece.
+                if is_last:
                     break
                 if end := cut(data):
-                    yield data[:end]
-                    data = data[end:]
+                    piece, data = data[:end], data[end:]
+                    yield piece
         if data or not total:
             yield data
 

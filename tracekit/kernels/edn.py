@@ -397,12 +397,25 @@ def write_quoted(text: Array, start: int, end: int, out: Array, o: int) -> int:
 
 
 @kernel
+def write_keyword(text: Array, start: int, end: int, out: Array, o: int) -> int:
+    """Writes a keyword as a string. Returns the new offset, or -1 unless the bytes are one plain keyword."""
+    if end - start < 2 or text[start] != 58 or text[start + 1] == 58:
+        return -1
+    out[o] = out[o + end - start] = 34
+    for k in range(1, end - start):
+        c = text[(start + k) & UNSIGNED]
+        if ENDS_ATOM[c] & 1 << EDN or c == 92:
+            return -1
+        out[(o + k) & UNSIGNED] = c
+    return o + end - start + 1
+
+
+@kernel
 def write_atom(text: Array, start: int, end: int, json: int, out: Array, o: int) -> int:
     """Writes an integer, word, keyword or string without escapes as JSON. Returns the new offset, or else -1."""
     c = text[start]
     if c == 58 and not json:
-        plain = end - start > 1 and text[start + 1] != 58 and escapes(text, start, end) == 0
-        return write_quoted(text, start + 1, end, out, o) if plain else -1
+        return write_keyword(text, start, end, out, o)
     which = word(text, start, end, json)
     if which == 1:
         out[o], out[o + 1], out[o + 2], out[o + 3] = 110, 117, 108, 108
@@ -538,20 +551,19 @@ def canonical(
         kind_out[row], number_out[row] = NULL, 0
         if start < 0:
             continue
-        is_integer, number = integer_at(text, start, end)
-        if as_numbers and is_integer:
-            kind_out[row], number_out[row] = INTEGER, number
-        elif word(text, start, end, json) != 1:
-            is_keyword = text[start] == 58 and not json and skip_atom(text, start, end, json) == end
-            if is_keyword:
-                written = write_atom(text, start, end, json, bytes_out, o)
-            else:
-                written = write_value(text, start, end, json, bytes_out, o, stack, marks)
-            kind_out[row] = OTHER if written < 0 else TEXT
-            if written >= 0:
-                o = written
-                ends_out[texts] = o
-                texts += 1
+        written = -1 if json else write_keyword(text, start, end, bytes_out, o)
+        if written < 0:
+            is_integer, number = integer_at(text, start, end)
+            if as_numbers and is_integer:
+                kind_out[row], number_out[row] = INTEGER, number
+                continue
+            if word(text, start, end, json) == 1:
+                continue
+            written = write_value(text, start, end, json, bytes_out, o, stack, marks)
+        kind_out[row] = OTHER if written < 0 else TEXT
+        if written >= 0:
+            o = ends_out[texts] = written
+            texts += 1
     return texts
 
 

@@ -24,6 +24,7 @@ from tracekit.formats.jepsen.order import real_time
 from tracekit.formats.jepsen.pasted import MAX_BYTES, Pasted, as_selection, find_pasted, has_operations
 from tracekit.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
+from tracekit.formats.json_columns import JsonColumn
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, coded, constant, first_line, read_bytes, wrong_format
 from tracekit.kernels.edn import NO_MAP
@@ -64,6 +65,8 @@ class _Rows:
         self.usable = np.ones(len(self.lines), np.bool_)
 
     def skip(self, rows: Bool | list[int], reason: str) -> None:
+        if not (rows if isinstance(rows, list) else rows.any()):
+            return
         chosen = np.zeros(len(self.usable), np.bool_)
         chosen[rows] = True
         skipped = np.flatnonzero(chosen & self.usable)
@@ -93,7 +96,7 @@ def _read(path: Path, apart: bool) -> Trace:
         rows.skip(maps.status == status, reason)
     rejects.doubt(rows.lines[maps.status == NO_MAP])
     _ignore_discarded(maps, rejects)
-    process, kind = maps.names("process"), maps.names("type")
+    process, kind = maps.names["process"], maps.names["type"]
     invoke, ok = (rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok"))
     anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
     rows.skip(~process.present & (not anonymous), "the operation names no process")
@@ -133,14 +136,14 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     """Scans the maps of a history, or else the operations among other text."""
     maps = scan(Text(path))
     maps.whole_text.release()
-    is_operation = maps.names("type").present & (maps.status == 0)
+    is_operation = maps.names["type"].present & (maps.status == 0)
     if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
     data = with_plain_spaces(read_bytes(path))
     if (pasted := find_pasted(path, data, CLUES.suspect)) is None:
         return maps, None
     found = scan(Text(path, pasted.data), as_json=False)
-    gain = np.count_nonzero(found.names("type").present & (found.status == 0)) - np.count_nonzero(is_operation)
+    gain = np.count_nonzero(found.names["type"].present & (found.status == 0)) - np.count_nonzero(is_operation)
     is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
     is_better = gain > 0 or pasted.are_cited or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
     return (found, pasted) if is_better else (maps, None)
@@ -157,9 +160,9 @@ def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:
 
 def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
     """Returns the columns of all maps, usable or not. Maps with unreadable values are marked as skipped."""
-    kind, f = maps.names("type"), maps.names("f")
+    kind, f = maps.names["type"], maps.names["f"]
     fault, inferred = _faults(process, kind, f, rows.usable)
-    maps.values[~rows.usable] = -1
+    maps.values[np.flatnonzero(~rows.usable)] = -1
     key = maps.columns["key"].key() if "key" in maps.columns else None
     columns, guesses = operation_columns(
         maps.source, maps.values, process=process, kind=kind, f=f, key=key, fault=fault, bad=maps.bad.setdefault
@@ -210,6 +213,8 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
     A process with a name is a client if it invokes something, or completes an operation of a kind that others invoke.
     """
     named = np.array([re.fullmatch(r"-?[0-9]+", text) is None for text in texts_of(process)] + [False])
+    if not named.any():
+        return np.zeros(len(usable), np.bool_), ()
     invoke, ok = (kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok"))
     calls = np.zeros(len(named), np.bool_)
     calls[process.values[invoke]] = True
@@ -221,15 +226,14 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
 
 def _others(maps: Maps) -> dict[str, AnyColumn]:
     """Returns the index, the time, and every key that the schema has no column for."""
-    columns: dict[str, AnyColumn] = {}
+    others: dict[str, JsonColumn] = {}
     for key, values in maps.columns.items():
         if key in ("type", "process", "f", "key"):
             continue
         name = {"index": "index", "time": "time_ns"}.get(key) if values.is_number else None
-        columns[name or (f"jepsen.{key}" if key in FIELD or key == "time" else key)] = (
-            values.column() if values.is_number else values.names()
-        )
-    return columns
+        others[name or (f"jepsen.{key}" if key in FIELD or key == "time" else key)] = values
+    built = maps.each(lambda values: values.column() if values.is_number else values.names(), list(others.values()))
+    return dict(zip(others, built, strict=True))
 
 
 FORMAT = Format(

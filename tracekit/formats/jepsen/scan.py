@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int8, Int64
-from tracekit.base.threads import parallel_stream
+from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.formats import edn
 from tracekit.formats.json_columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
 from tracekit.formats.pieces import Piece, Text
@@ -27,7 +27,8 @@ OPERATIONS = 1 << 16
 LOOK_BACK = 1000
 """The end of a piece is looked for among this many lines."""
 
-MEANINGFUL = ("type", "process", "f", "key", "index", "time")
+NAMED = ("process", "type", "f")
+MEANINGFUL = (*NAMED, "key", "index", "time")
 """Other keys, such as an exception, may hold whatever Clojure prints. If that is not EDN, it is kept as a string."""
 
 REASONS = {
@@ -84,6 +85,7 @@ class Maps:
     lines, last_lines: shape (n,): the lines on which each map starts and ends.
     bad: the rows with an unreadable value, each with the reason.
     columns: by key, without its colon or quotes, except for `value`.
+    names: the values of the keys in `NAMED` as plain strings. All are absent if no map has the key.
     source, values: a text of nothing but those values, and their byte ranges in it, shape (n, 2), or -1. They stay
         unparsed, because only the whole history shows what they mean.
     open: how many brackets around the maps are never closed, without those that start a line such as ``[INFO] ready``.
@@ -118,16 +120,16 @@ class Maps:
             if any(key in batch.parts for _, batch in batches)
         }
         self.has_values = self.columns.pop("value", None) is not None
-        self._names: dict[str, Column] = {}
+        nothing = JsonColumn([Part.absent(len(self.status))])
+        named = self.each(JsonColumn.names, [self.columns.get(key, nothing) for key in NAMED])
+        self.names = dict(zip(NAMED, named, strict=True))
 
     def _note(self, row: int, reason: str) -> None:
         self.bad.setdefault(row, reason)
 
-    def names(self, key: str) -> Column:
-        """Returns a key's values as plain strings. All are absent if no map has the key."""
-        if key not in self._names:
-            self._names[key] = self.columns.get(key, JsonColumn([Part.absent(len(self.status))])).names()
-        return self._names[key]
+    def each(self, build: Callable[[JsonColumn], Column], columns: list[JsonColumn]) -> list[Column]:
+        """Builds columns, side by side if they are long."""
+        return parallel_map(build, columns) if len(self.status) >= MIN_SLICE else list(map(build, columns))
 
     def spans(self) -> Int64:
         """Returns the byte range of each map in the whole text, shape (n, 2)."""
@@ -154,10 +156,11 @@ def _shifted(parts: Sequence[tuple[int, NDArray[Any]]]) -> Int64:
 def _ranges(sizes: NDArray[Any]) -> Int64:
     """Returns the byte ranges of values that follow each other, each with one more byte."""
     spans = np.empty((len(sizes), 2), np.int64)
-    np.cumsum(sizes, out=spans[:, 1])
+    spans[:, 1] = sizes
+    np.cumsum(spans[:, 1], out=spans[:, 1])
     np.subtract(spans[:, 1], sizes, out=spans[:, 0])
     spans[:, 1] -= 1
-    spans[sizes == 0] = -1
+    spans[np.flatnonzero(sizes == 0)] = -1
     return spans
 
 
@@ -198,7 +201,7 @@ def _between_operations(data: bytes) -> int:
 
     A discard of anything but a map may cover such lines, so a piece that has one does not end.
     """
-    if b"#" in data and re.search(rb"#_(?!\{)", data):
+    if b"#" in data and re.search(rb"#_(?! *\{)", data):
         return 0
     end, follows = data.rfind(b"\n") + 1, False
     for _ in range(LOOK_BACK):

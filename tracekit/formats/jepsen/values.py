@@ -24,7 +24,7 @@ def without(spans: Int64, rows: Bool) -> Int64:
     if not rows.any():
         return spans
     kept = spans.copy()
-    kept[rows] = -1
+    kept[np.flatnonzero(rows)] = -1
     return kept
 
 

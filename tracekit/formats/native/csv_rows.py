@@ -127,13 +127,10 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
     above = header.line if piece.number == 0 else 0
     start = int(np.append(piece.feeds[above - 1 : above] + 1, len(piece.data))[0]) if above else 0
     table, wrong = _parse(memoryview(piece.data)[start:], header)
-    spans = np.empty((len(table) + len(wrong), 2), np.int64)
-    kernel = kernels("csv_rows", len(piece.data) // BYTES_PER_STEP)
-    count, _ = kernel.rows(piece.data, start, ord(header.delimiter), spans)
-    assert count == len(spans), "the kernel finds the rows that Arrow finds"
-    spans += piece.line + above
-    lines = np.delete(spans[:, 0], list(wrong))
-    further, swallowed = _further_lines(piece, spans[spans[:, 1] > spans[:, 0]], header)
+    lines, long_rows = _lines_of_rows(piece, header, above, start, len(table) + len(wrong))
+    listed = [(int(lines[row]), text) for row, text in wrong.items() if not re.search(EMPTY_ROW, text)]
+    lines = np.delete(lines, list(wrong)) if wrong else lines
+    further, swallowed = _further_lines(piece, long_rows, header)
     if header.padded:
         table = pa.table([_trimmed(column) for column in table.columns], header.names)
     empty = np.empty(0, np.int64)
@@ -143,7 +140,6 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
     headers = _copies_of_header(table, lines, source)
     if (dropped := headers | isin(lines, empty)).any():
         table, lines, further = table.filter(~dropped), lines[~dropped], np.append(further, lines[headers])
-    listed = [(int(spans[row, 0]), text) for row, text in wrong.items() if not re.search(EMPTY_ROW, text)]
     return table, lines, OddLines(listed, further, swallowed, empty)
 
 
@@ -169,6 +165,21 @@ def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
         ),
     )  # fmt: skip
     return table, wrong
+
+
+def _lines_of_rows(piece: Piece, header: Header, above: int, start: int, rows: int) -> tuple[Int64, Int64]:
+    """Returns the first line of each row, and the first and last line of those that have several.
+
+    above, start: the lines and bytes before the first row.
+    """
+    spans, first = np.empty((rows, 2), np.int64), piece.line + above
+    shares_lines = b"\r" in piece.data and piece.data.count(b"\r") > piece.data.count(b"\r\n")
+    if rows == piece.lines - above and not shares_lines:  # Then no line is left to be blank or to continue a row.
+        return np.arange(first, first + rows), spans[:0]
+    kernel = kernels("csv_rows", len(piece.data) // BYTES_PER_STEP)
+    count, _ = kernel.rows(piece.data, start, ord(header.delimiter), spans)
+    assert count == rows, "the kernel finds the rows that Arrow finds"
+    return spans[:, 0] + first, spans[spans[:, 1] > spans[:, 0]] + first
 
 
 def _trimmed(cells: pa.ChunkedArray) -> pa.ChunkedArray:
