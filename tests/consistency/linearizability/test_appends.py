@@ -118,6 +118,24 @@ def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: s
     assert broken or pieces == "repeated"
 
 
+@pytest.mark.parametrize("pieces", PIECES)
+def test_every_window_of_a_linearizable_key_is_linearizable(pieces: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(chains, "BEFORE", 0)
+    monkeypatch.setattr(chains, "AFTER", 3)
+    rng = random.Random(pieces)
+    for _ in range(40):
+        subhistories = cells_of_ops(store(rng, 14, pieces, rng.choice((0, 2))), "kv")
+        for time in range(2, 14, 3):
+            window, _ = chains._window(subhistories, time)
+            assert not exhaustive.decide(window, Budget(20)).broken
+
+
+def test_a_stale_read_far_from_any_append_is_not_called_unwritten() -> None:
+    puts = [Op("write", f"v{n}", None, "ok", 10 * n, 10 * n + 1) for n in range(1, 400)]
+    result = judge([Op("append", "a"), *puts, Op("read", None, "v1", "ok", 5000, 5001)], "kv")
+    assert [violation.anomaly for violation in result.violations] == ["no-linearization"]
+
+
 @pytest.mark.parametrize("compiled", [False, True])
 def test_many_keys_and_clients_need_no_search(compiled: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine, "COMPILE_FROM", 0 if compiled else 10**9)

@@ -6,7 +6,7 @@ own, like a put that nobody reads. Chains are ordered like the zones of `registe
 
 Splitting is a guess if pieces repeat or are prefixes of others, so it never proves a violation. Whatever the guess,
 every read in the resulting order returns the string that the updates before it built. So the key holds if that order
-also respects real time. Otherwise the search decides, starting at a put shortly before the first conflict.
+also respects real time. Otherwise the search decides, first on the operations around the first conflict.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings
+from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.consistency.linearizability.search import exhaustive
-from tracekit.consistency.subhistories import Subhistories, select_entries
+from tracekit.consistency.subhistories import Subhistories, each_key, of_keys, select_entries
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Values
 from tracekit.history.operations import BEGINNING, NEVER
@@ -26,11 +26,11 @@ from tracekit.kernels import linearizability_appends as layout
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
 
-LEAD = 64
-"""The search for a violation starts at least this many operations before the first conflict."""
+BEFORE, AFTER = 64, 256
+"""The search for a violation covers at least this many completions before the first conflict, and this many after."""
 
-MIN_SKIPPED = 200
-"""A shorter beginning is not worth skipping."""
+MIN_BEFORE = 256
+"""A key with fewer completions before its first conflict is searched whole."""
 
 
 def decidable(subhistories: Subhistories) -> Bool:
@@ -124,30 +124,50 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
 
 
 def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) -> Findings:
-    """Searches each key that has a conflict from a put shortly before it. Declines the keys for which that succeeds.
+    """Searches each key that has a conflict around that time. Declines the keys for which that finds no violation."""
+    broken, undecided, declined = dict[int, Broken](), dict[int, Undecided](), set[int]()
+    for key, part in each_key(of_keys(subhistories, conflict != NEVER)):
+        if np.count_nonzero(part.actions.end < conflict[key]) < MIN_BEFORE:
+            declined.add(key)
+            continue
+        window, skipped = _window(part, int(conflict[key]))
+        # Without any append, a read of a put that was left out would be explained as one of a value never written.
+        searched = exhaustive.decide(window, budget) if (window.actions.effect == COMPUTED).any() else Findings()
+        if searched.broken:
+            broken[key] = _after(skipped, searched.broken[0])
+        elif searched.undecided:
+            left = searched.undecided[0]
+            undecided[key] = replace(left, decided=left.decided + 2 * skipped, order=())
+        else:
+            declined.add(key)
+    return Findings(broken, undecided, declined=frozenset(declined))
 
-    The operations that ended before the put began are dropped, and so are the reads that overlap it. Dropping them from
-    a linearization leaves one, because updates are always legal and the other reads follow the put. So a violation of
-    the rest is a violation of the key.
+
+def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
+    """The operations of one key around a time, and how many that completed earlier are left out.
+
+    A violation among them is one of the key. Updates are always legal, so deleting an operation from a linearization
+    leaves one unless a remaining read shows that operation. None of the following is shown:
+
+    - whatever ended before a chosen put began, once the reads that overlap the put are deleted too;
+    - whatever began after a horizon, once the reads that ended after it are deleted too;
+    - a crashed update whose string is not part of any remaining read.
     """
-    troubled = select_entries(subhistories, conflict[subhistories.key] != NEVER)
-    a, key = troubled.actions, troubled.key
-    early = np.flatnonzero(a.end < conflict[key])
-    early = early[order_by(key[early], a.end[early])]
-    firsts = np.searchsorted(key[early], np.arange(len(subhistories) + 1))
-    position = np.arange(len(early))
-    fitting = (position >= firsts[key[early]] + MIN_SKIPPED) & (position < firsts[key[early] + 1] - LEAD)
-    puts, cut = early[fitting & (a.effect[early] >= 0)], np.full(len(subhistories), -1)
-    cut[key[puts]] = puts  # The last one wins.
-    put = cut[key]
-    dropped = (a.end < a.start[put]) | ((a.effect == ANY) & (a.start <= a.end[put]))
-    skipped = np.bincount(key[dropped], minlength=len(subhistories)).tolist()
-    searched = exhaustive.decide(select_entries(troubled, (put >= 0) & ~dropped), budget)
-    broken = {k: _after(skipped[k], one) for k, one in searched.broken.items()}
-    undecided = {
-        k: replace(one, decided=one.decided + 2 * skipped[k], order=()) for k, one in searched.undecided.items()
-    }
-    return Findings(broken, undecided, declined=frozenset(unique(key).tolist()).difference(broken, undecided))
+    a = part.actions
+    by_end = order_by(a.end)[: np.count_nonzero(a.end != NEVER)]
+    position, reads = int(np.searchsorted(a.end[by_end], time)), a.effect == ANY
+    horizon = a.end[by_end[: position + AFTER][-1]]
+    kept, skipped = np.where(reads, a.end, a.start) <= horizon, 0
+    early = by_end[: position - BEFORE]
+    for put in early[a.effect[early] >= 0][-1:].tolist():
+        before = (a.end < a.start[put]) | (reads & (a.start <= a.end[put]))
+        kept, skipped = kept & ~before, int(np.count_nonzero(before))
+    value, crashed = _value(part), np.flatnonzero(kept & (a.end == NEVER))
+    if len(crashed):
+        # JSON escapes each character on its own, so a part of a string is also a part of its canonical JSON.
+        shown = "\n".join(map(a.values.text, unique(value[kept & reads]).tolist()))
+        kept[crashed] = [code == ABSENT or a.values.text(code)[1:-1] in shown for code in value[crashed].tolist()]
+    return select_entries(part, kept), skipped
 
 
 def _after(skipped: int, broken: Broken) -> Broken:
