@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why, has_code
+from tracekit.base.threads import Task
 from tracekit.base.words import count
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
@@ -59,12 +60,13 @@ def analyze(
         trace = read_trace(trace)
     execution = trace if isinstance(trace, Execution) else Execution(trace, options)
     request = Request.of([check] if isinstance(check, str) else check, expect, everything, execution)
+    digest = Task(lambda: execution.trace.digest)  # A large text takes a while to hash.
     results, not_checked = _judge(request, execution, progress)
     results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
     results = sorted(results, key=lambda result: result.check)
     results = require_examined(request, results, execution)
     return Result(
-        trace=_summarize(execution.trace),
+        trace=_summarize(execution.trace, digest.result()),
         checks=tuple(replace(result, rests_on=_frozen(result.rests_on)) for result in results),
         rests_on=_frozen(_rests_on(execution, results)),
         not_checked=not_checked,
@@ -173,13 +175,13 @@ def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]
     return tuple(Statement(Why.FIELD_MISSING, why) for name in candidate.columns if (why := execution.unusable(name)))
 
 
-def _summarize(trace: Trace) -> TraceSummary:
+def _summarize(trace: Trace, digest: str) -> TraceSummary:
     first = tuple(
         {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field} for s in trace.set_aside.first
     )
     return TraceSummary(
         path=trace.path or "",
-        digest=trace.digest,
+        digest=digest,
         events=len(trace),
         processes=trace.processes,
         set_aside=trace.set_aside.count,
