@@ -107,7 +107,7 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
     rejects.add_many(rest.tolist(), NOT_AN_EVENT, lambda k: _text_of_line(data, feeds, int(rest[k])))
     columns, inferred, bad = _columns(data, spans)
     rejects.add_many(lines[bad].tolist(), "the value is not EDN", lambda k: _text_of_line(data, feeds, lines[bad[k]]))
-    kept = np.setdiff1d(np.arange(len(spans)), bad)
+    kept = np.delete(np.arange(len(spans)), bad)
     columns = {
         n: column.take(kept) for n, column in columns.items() if n in (*REQUIRED, "value") or column.present[kept].any()
     }
