@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from collections import Counter
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TRACEKIT_CACHE", str(tmp_path))
     monkeypatch.setattr(engine, "_loaded", {})
     monkeypatch.setattr(engine, "_cache_misses", set())
+    monkeypatch.setattr(engine, "_interpreted", Counter())
 
 
 def runs_compiled(work: int) -> bool:
@@ -33,6 +35,12 @@ def runs_compiled(work: int) -> bool:
 
 def test_kernels_are_compiled_where_that_pays() -> None:
     assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
+
+
+def test_many_smaller_tasks_add_up_but_tiny_ones_do_not() -> None:
+    assert not any(runs_compiled(MUCH // 200) for _ in range(400 * engine.MANY_TASKS))
+    compiled = [runs_compiled(MUCH // 2) for _ in range(2 * engine.MANY_TASKS)]
+    assert compiled[-1] and not any(compiled[:-1])
 
 
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:

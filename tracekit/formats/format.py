@@ -24,6 +24,7 @@ class Format:
     refines: a more general format that also recognises these files. This format takes precedence over it.
     fallback: use this format only if no other recognises the file.
     scattered: its lines lie among other output, so `can_read` is also asked about later pieces of an unknown file.
+    phrases: if given, `can_read` accepts no piece without one of these. Then most pieces need not be shown to it.
     """
 
     name: str
@@ -35,3 +36,4 @@ class Format:
     refines: str = ""
     fallback: bool = False
     scattered: bool = field(default=False, kw_only=True)
+    phrases: tuple[str, ...] = field(default=(), kw_only=True)

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from pathlib import Path
+
+import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.format import Format
 from tracekit.formats.text import HEAD, first_line, is_binary, open_stream
 from tracekit.inputs.containers import refuse_known_binary
 from tracekit.registry import formats
+from tracekit.trace.columns import matching
 
 NATIVE = "parquet"
 INFER = "infer"
@@ -17,6 +19,8 @@ GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
 MAX_SET_UP = 1 << 26
 """In a program's own log, the first event is looked for in this many bytes."""
+BATCH = 64
+"""Pieces that are searched for phrases at once."""
 
 
 def format_named(name: str) -> Format:
@@ -41,9 +45,7 @@ def recognise(path: Path, head: bytes) -> Format | None:
     if len(head) > HEAD and (len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())):
         fitting = [f for f in formats().values() if f.can_read(path, head)]
     if not fitting and len(head) >= HEAD and not is_binary(head):
-        scattered = [f for f in formats().values() if f.scattered]
-        later = ([f for f in scattered if f.can_read(path, piece)] for piece in _later_pieces(path))
-        fitting = next(filter(None, later), [])
+        fitting = _scattered_in(path)
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
     fitting = [f for f in fitting if not f.fallback] or fitting
     if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source
@@ -59,12 +61,17 @@ def recognise(path: Path, head: bytes) -> Format | None:
     return fitting[0] if fitting else None
 
 
-def _later_pieces(path: Path) -> Iterator[bytes]:
+def _scattered_in(path: Path) -> list[Format]:
+    """Returns the scattered formats that recognise the first piece of the file that any of them does."""
+    scattered = [f for f in formats().values() if f.scattered]
+    phrases = "|".join("".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases)
     with open_stream(path) as stream:
-        for _ in range(MAX_SET_UP // HEAD):
-            if not (piece := stream.read(HEAD) + stream.readline(HEAD)):
-                return
-            yield piece
+        for _ in range(MAX_SET_UP // HEAD // BATCH):
+            pieces = [piece for _ in range(BATCH) if (piece := stream.read(HEAD) + stream.readline(HEAD))]
+            for piece, has_phrase in zip(pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True):
+                if fitting := [f for f in scattered if (has_phrase or not f.phrases) and f.can_read(path, piece)]:
+                    return fitting
+    return []
 
 
 def own_reader(path: Path, head: bytes) -> Format | None:

@@ -6,6 +6,7 @@ import hashlib
 import importlib
 import os
 import threading
+from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache, partial
@@ -17,6 +18,8 @@ COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
 LATER_LOAD_SPEEDUP = 100
 """Each later kernel loads this many times faster."""
+MANY_TASKS = 10
+"""Smaller tasks, such as one for each key, are compiled once they add up to this many times `COMPILE_FROM`."""
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -24,6 +27,8 @@ _loaded: dict[tuple[FunctionType, object], Callable[..., Any]] = {}
 """The compiled kernels, by plain function and argument types."""
 _cache_misses: set[FunctionType] = set()
 """Cache misses; small jobs skip the lookup."""
+_interpreted: Counter[str] = Counter()
+"""The work of the smaller tasks so far, by file."""
 _loading = threading.Lock()
 
 
@@ -40,6 +45,9 @@ def kernels(name: str, work: int) -> Kernels:
     name: a module in ``tracekit/kernels``.
     work: events times passes, or expected search steps, for the whole task rather than one call.
     """
+    if work < COMPILE_FROM <= work * LATER_LOAD_SPEEDUP:
+        _interpreted[name] += work
+        work = COMPILE_FROM if _interpreted[name] >= MANY_TASKS * COMPILE_FROM else work
     return Kernels(importlib.import_module(f"tracekit.kernels.{name}"), work)
 
 

@@ -200,13 +200,8 @@ def count_values(values: Values) -> Counter[str]:
     return totals
 
 
-def first_capture(groups: Mapping[str, str] | None) -> str | None:
-    """Returns the first non-empty capture."""
-    return next(filter(None, (groups or {}).values()), None)
-
-
 def _first_captures(pattern: Pattern, values: Values) -> Values:
-    """Does what `first_capture` does, for a column."""
+    """Returns each value's first capture that is not empty."""
     groups = pattern.extract(values.distinct if values.is_text else pa.array(values.labels, pa.string())).flatten()
     cut = Values.of_texts(pc.coalesce(*(pc.if_else(pc.equal(group, ""), None, group) for group in groups)))
     return Values(np.append(cut.codes, np.int32(-1))[values.codes], cut.distinct, unique=True)
@@ -519,6 +514,8 @@ def _parse_strings(values: Values, *, as_json: bool, singly: bool) -> Values:
     singly: parse each value independently, so that 5 means the same in every file and list. This is wrong for the
         pieces of appended strings.
     """
+    if isinstance(values.distinct, pa.Array) and pa.types.is_integer(values.distinct.type):
+        return values
     if values.is_text and (numbers := integers(values.distinct)) is not None:
         return Values(values.codes, numbers)
     if singly:

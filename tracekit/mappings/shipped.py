@@ -57,6 +57,7 @@ def _format(mapping: Path) -> Format:
         example=text,
         refines="jepsen-edn",
         scattered="\n[servers]\n" in text,
+        phrases=tuple(phrase for phrase, _ in signatures(text)),
     )
 
 

@@ -34,7 +34,7 @@ from tracekit.base.immutable import immutable
 from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings
 from tracekit.consistency.history import BEFORE, READS_FROM, Tie
 from tracekit.consistency.linearizability.search.sweep import previous
-from tracekit.consistency.subhistories import Subhistories, select_entries, single_key
+from tracekit.consistency.subhistories import Subhistories, each_key, select_entries, single_key
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY
 from tracekit.history.operations import NEVER
@@ -82,8 +82,7 @@ def decide(subhistories: Subhistories, skew: int = 0) -> Findings:
     if subhistories.program is None:
         return _by_zones(subhistories)
     broken = {}
-    for key in unique(subhistories.key).tolist():
-        part = single_key(subhistories, key)
+    for key, part in each_key(subhistories):
         if not _has_order(part, skew):
             last = int(part.actions.operation[np.argmax(np.where(part.actions.end == NEVER, -1, part.actions.end))])
             broken[key] = Broken(last, partial(_find_stale_read, part, skew))
@@ -113,6 +112,9 @@ def clusters_of(subhistories: Subhistories) -> Clusters:
     value = np.where(writes, a.effect, a.equals)
     value[~writes & (a.or_equals != ANY)] = ABSENT
     written, size = np.flatnonzero(writes), max(len(a.values), 1)
+    is_initial = value == subhistories.initial[key]
+    if size > 16 * len(key):  # One key of many has few of the values.
+        value, size = factorize(value)[1], len(key) + 1
     # A table lookup is five times faster than a binary search, and is right unless keys share a value.
     table = np.full(size, -1, np.int32)
     table[value[written]] = np.arange(len(written), dtype=np.int32)
@@ -123,9 +125,7 @@ def clusters_of(subhistories: Subhistories) -> Clusters:
         order = order_by(names)
         place = order[np.searchsorted(names[order][:-1], wanted)]
         cluster[missed] = np.where(names[place] == wanted, place, -1)
-    unwritten = np.flatnonzero(cluster < 0)
-    initial = unwritten[value[unwritten] == subhistories.initial[key[unwritten]]]
-    cluster[initial] = len(written) + key[initial]
+    cluster[is_initial] = len(written) + key[is_initial]
     return Clusters(cluster, np.concatenate([written, np.full(len(subhistories), -1, np.int64)]), writes)
 
 

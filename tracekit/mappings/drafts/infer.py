@@ -7,12 +7,14 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import compress
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import orjson
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
@@ -24,6 +26,7 @@ from tracekit.formats.text import (
     collector_paused,
     first_line,
     is_binary,
+    offsets_of,
     read_bytes,
 )
 from tracekit.formats.values import Values
@@ -38,7 +41,7 @@ from tracekit.mappings.mapped import read_with
 from tracekit.mappings.mapping import UNSAVED, Layout, MappingFile, parse_mapping
 from tracekit.mappings.rows import FILE, PAIRS, PATH, Table, read_table, stem
 from tracekit.mappings.shipped import FORMATS
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import SkipKind, Trace
 from tracekit.vocabulary import summarize
@@ -151,22 +154,22 @@ def _samples(paths: Sequence[Path]) -> dict[Path, bytes]:
 def _sample(data: bytes, size: int) -> bytes:
     """Returns enough lines to show what a log is, with overlong lines blanked."""
     longest = len(data) if len(data) <= MAX_BYTES else data.rfind(b"\n", 0, MAX_BYTES) + 1
-    lines = data[: data.find(b"\n", size, longest) + 1 or longest].split(b"\n")
-    return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in lines)
+    data = data[: data.find(b"\n", size, longest) + 1 or longest]
+    if np.diff(offsets_of(b"\n", data), prepend=-1, append=len(data)).max() <= MAX_LINE:
+        return data
+    return b"\n".join(line if len(line) <= MAX_LINE or _json(line) is not None else b"" for line in data.split(b"\n"))
 
 
 def _without_damage(data: bytes) -> bytes:
     """Removes the lines that would mislead a draft: damaged ones, and those that were shipped twice."""
     lines = data.split(b"\n")
-    damaged = are_damaged(pa.array(lines, pa.large_binary()).view(pa.large_string()))
-    if damaged.mean() > 0.3:
+    texts = pa.array(lines, pa.large_binary()).view(pa.large_string())
+    dropped = are_damaged(texts).copy()
+    if dropped.mean() > 0.3:
         return data
-    kept = (
-        line
-        for before, line, is_damaged in zip([b"", *lines], lines, damaged, strict=False)
-        if not is_damaged and not (line == before and re.search(rb"\d[.,]\d{3}|\d{13}", line))
-    )
-    return b"\n".join(kept)
+    repeats = 1 + np.flatnonzero(numbers_of(pc.equal(texts[1:], texts[:-1])))
+    dropped[repeats] |= matching(texts.take(repeats), r"\d[.,]\d{3}|\d{13}")
+    return b"\n".join(compress(lines, (~dropped).tolist())) if dropped.any() else data
 
 
 def _no_draft(path: Path, found: str) -> TracekitError:
