@@ -48,7 +48,7 @@ class Choices:
         """Concatenates one or more sets of choices."""
         options, choices = np.cumsum([(0, 0), *((len(part.choice), len(part)) for part in parts[:-1])], axis=0).T
         return cls(
-            Edges(*map(np.concatenate, zip(*(part.edges.columns.values() for part in parts), strict=True))),
+            Edges.joined([part.edges for part in parts]),
             np.concatenate([part.option + before for part, before in zip(parts, options, strict=True)]),
             np.concatenate([part.choice + before for part, before in zip(parts, choices, strict=True)]),
             np.concatenate([part.needed for part in parts]),

@@ -8,9 +8,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.base.statements import Why
+from tracekit.isolation.dictionary import NIL
 from tracekit.isolation.initial import before_changes
 from tracekit.isolation.relations import NONE, Anomalies, final, own_last, run_starts
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 MAX_AMOUNT = 2**40
 """Amounts must be smaller than this, so that no sum overflows."""

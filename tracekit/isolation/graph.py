@@ -22,6 +22,9 @@ EDGES_PER_STEP = 16
 SETUP_STEPS = 2_000
 """The budget steps charged for setting up any work on a graph."""
 
+Ends = tuple[Int64, Int64]
+"""The nodes that some edges leave, and those that they enter."""
+
 
 @immutable_value
 class Nodes:
@@ -52,6 +55,12 @@ class Nodes:
             anti, self.commit(dependencies.head), dependencies.head
         )
 
+    def with_inner_edges(self, *dependencies: Edges) -> Ends:
+        """The ends of some edges, followed by those of the edges from snapshots to their commits."""
+        inner: Any = np.arange(self.txns if self.split else 0, dtype=np.int32)
+        tail, head = map(np.concatenate, zip(*map(self.ends, dependencies), (inner, self.commit(inner)), strict=True))
+        return tail, head
+
     def in_order(self, txns: Int64) -> Int64:
         """Extends an order of transactions to all nodes: each snapshot right before its commit, and time nodes last."""
         own = np.stack([txns, self.commit(txns)], axis=1).ravel() if self.split else txns
@@ -59,26 +68,57 @@ class Nodes:
 
 
 class Graph:
-    """A set of edges between nodes. Every operation on it is charged to a budget."""
+    """A set of edges between nodes. Every operation on it is charged to a budget.
 
-    def __init__(self, nodes: Nodes, dependencies: Edges, budget: Budget) -> None:
-        self.nodes, self.edges, self.budget = nodes, dependencies, budget
-        self.tail, self.head = nodes.ends(dependencies)
-        if nodes.split:
-            inner: Any = np.arange(nodes.txns, dtype=np.int32)
-            self.tail, self.head = np.append(self.tail, inner), np.append(self.head, nodes.commit(inner))
-        budget.take(SETUP_STEPS + (len(nodes) + len(self.tail)) // 2)
-        self._work = 4 * len(self.tail) + budget.steps // 4
+    Parameters
+    ----------
+    dependencies: the edges. Several parts are joined only on demand, since most graphs are only sorted.
+    skeleton: if known, the ends of fewer edges that connect the same nodes by paths.
+    """
+
+    def __init__(
+        self, nodes: Nodes, dependencies: Edges | list[Edges], budget: Budget, skeleton: Ends | None = None
+    ) -> None:
+        self.nodes, self.budget = nodes, budget
+        self._parts = dependencies if isinstance(dependencies, list) else [dependencies]
+        self._skeleton = skeleton or self._ends
+        budget.take(SETUP_STEPS + (len(nodes) + len(self._skeleton[0])) // 2)
+        self._work = 4 * len(self._skeleton[0]) + budget.steps // 4
         self._run = kernels("graphs", work=self._work)
+
+    @cached_property
+    def edges(self) -> Edges:
+        """The dependencies."""
+        return Edges.joined(self._parts)
+
+    @cached_property
+    def _ends(self) -> Ends:
+        return self.nodes.with_inner_edges(*self._parts)
+
+    @property
+    def tail(self) -> Int64:
+        """The node that each edge leaves. After the `edges` come those from snapshots to their commits."""
+        return self._ends[0]
+
+    @property
+    def head(self) -> Int64:
+        """The node that each edge enters."""
+        return self._ends[1]
+
+    def extended(self, more: Edges, in_front: bool = False) -> Graph:
+        """The graph with more edges, which are numbered after the others unless they go `in_front`."""
+        parts, turn = ([more, *self._parts], -1) if in_front else ([*self._parts, more], 1)
+        tail, head = (np.concatenate(pair[::turn]) for pair in zip(self._skeleton, self.nodes.ends(more), strict=True))
+        return Graph(self.nodes, parts, self.budget, (tail, head))
 
     @cached_property
     def forward(self) -> tuple[Int32, Int32]:
         """The adjacency arrays for the kernels."""
-        return adjacency(len(self.nodes), self.tail, self.head, self._work)
+        return adjacency(len(self.nodes), *self._skeleton, self._work)
 
     def sorted(self, hint: Int64) -> Int64 | None:
         """A topological order that follows the hint, moving nodes earlier where edges require it; None on a cycle."""
-        return topological_order(self.tail, self.head, hint, self._work)
+        return topological_order(*self._skeleton, hint, self._work)
 
     def contradicts(self, others: Edges, order: Int64) -> Bool:
         """Which of some other edges would close a cycle, as far as the budget lasts. order: a result of `sorted`."""
@@ -96,9 +136,10 @@ class Graph:
     @cached_property
     def scc_of_edge(self) -> Int64:
         """The strongly connected component of each edge, or `NONE` for edges that are on no cycle."""
-        component = np.empty(len(self.nodes), np.int64)
+        component: Any = np.empty(len(self.nodes), np.int32)
         self._run.components(*self.forward, component)
-        return np.where(component[self.tail] == component[self.head], component[self.tail], NONE)
+        of_tail = component[self.tail]
+        return np.where(of_tail == component[self.head], of_tail, NONE)
 
     def cycles(self, through: Int64, counts: Bool, effort: int) -> list[Int64]:
         """For each given edge, a cycle with the fewest edges that count. The edge must be on a cycle, and comes last.
@@ -147,6 +188,21 @@ def sessions(txns: Transactions) -> Edges:
     client = txns.execution.operations.process[order]
     last = np.maximum.accumulate(np.where(txns.ok[order], np.arange(len(order)), NONE))[:-1]
     return edges(Kind.SESSION, order[last], order[1:])[(last != NONE) & (client[last] == client[1:])]
+
+
+def without_implied(txns: Transactions, nodes: Nodes, dependencies: Edges) -> Ends:
+    """The ends of some edges, which include `sessions`, without those that others imply through session order. O(e)."""
+    in_chain = txns.by_session[(txns.in_session & txns.ok)[txns.by_session]]
+    members = np.stack([in_chain, nodes.commit(in_chain)], axis=1).ravel() if nodes.split else in_chain
+    chain = txns.execution.operations.process[in_chain].repeat(1 + nodes.split)
+    tail, head = nodes.with_inner_edges(dependencies)
+    first, incoming = adjacency(len(nodes), head, np.arange(len(head), dtype=np.int32))
+    needed = np.ones(len(tail), np.bool_)
+    run = kernels("graphs", work=4 * len(tail))
+    run.mark_implied(
+        first, incoming, narrow(tail), narrow(members), narrow(chain), int(chain.max(initial=0)) + 1, needed
+    )
+    return tail[needed], head[needed]
 
 
 def real_time(txns: Transactions) -> tuple[Edges, int]:

@@ -12,8 +12,9 @@ from tracekit.consistency.history import history_of
 from tracekit.consistency.initial import assumed_empty, doubtful, inferred
 from tracekit.history.models import Choice, parse_model
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.isolation.relations import at_or, lookup
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.dictionary import NIL
+from tracekit.isolation.relations import at_or, lookup_values
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
 @immutable
@@ -45,19 +46,20 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
     if txns.declared_initial is not None:
         return Initial(values)
     reads = steps[(steps.f == F.READ) & txns.ok[steps.txn] & (txns.any_initial | ~isin(steps.key, elements))]
-    reads = reads[order_by(txns.end[reads.txn])]
     writes = steps[steps.f == F.WRITE]
     first, choice = _first_reads(txns, reads, writes), _choice(txns)
     seen = unique(first.value)
     if (seen == NIL).all():
         return Initial(values, () if (txns.steps.f == F.APPEND).any() and not len(steps) else assumed_empty(choice))
     if len(seen) == 1 and not (txns.steps.f == F.SCAN).any():  # A scan may have seen that a key was absent.
-        earliest = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)].first("key")
+        reads = reads[isin(reads.value, (NIL, seen[0])) & ~isin(reads.key, elements)]
+        earliest = reads[order_by(txns.end[reads.txn])].first("key")
         values[earliest.key] = earliest.value
     values[first.key] = first.value
     value = txns.values.text(seen[0]) if len(seen) == 1 else None
     # An aborted read may be listed before its write, so failed writes count too, unless they write the usual start, 0.
-    counted = ~txns.failed[writes.txn] | ~txns.values.matching("^0$")[writes.value]
+    counted = ~txns.failed[writes.txn]
+    counted[~counted] = ~txns.values.matching("^0$", writes.value[~counted])
     written = bool(isin(seen[seen != NIL], writes.value[counted]).any())
     if txns.any_initial:
         assumption = Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
@@ -84,11 +86,12 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
     elif not (reads.value[early & premature] == NIL).any():
         # No key began empty. A single read of a later write is more likely an anomaly, unless its value is 0.
         some = reads[early & premature]
-        if len(unique(some.key)) > 1 or txns.values.matching("^0$")[some.value].any():
+        if len(unique(some.key)) > 1 or txns.values.matching("^0$", some.value).any():
             shows = early & premature
         if len(unique(reads.value[shows])) > 1:
             shows |= unwritten
-    return reads[shows][order_by(~unwritten[shows], reads.value[shows] != NIL)].first("key")
+    reads = reads[shows]
+    return reads[order_by(~unwritten[shows], reads.value != NIL, txns.end[reads.txn])].first("key")
 
 
 def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
@@ -107,8 +110,10 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
     writes = writes[order_by(began[writes.txn])]
 
     def earliest(some: MicroOps) -> Int64:
-        return at_or(began[some.txn], lookup(txns.pairs(some), txns.pairs(reads))[0], NEVER)
+        return at_or(began[some.txn], lookup_values(txns, some, reads)[0], NEVER)
 
+    if not txns.failed.any():
+        return earliest(writes)
     lasting, failed = (earliest(writes[txns.failed[writes.txn] == side]) for side in (False, True))
     return np.where(failed <= txns.committed_by[reads.txn], np.minimum(lasting, failed), lasting)
 

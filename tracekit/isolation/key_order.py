@@ -13,6 +13,7 @@ from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, uni
 from tracekit.base.immutable import immutable
 from tracekit.history.operations import NEVER
 from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, edges, final
+from tracekit.isolation.tables import paired
 from tracekit.isolation.transactions import MicroOps, Transactions
 from tracekit.rules.facts import Facts, expand_ranges
 
@@ -63,7 +64,7 @@ def _precedence(txns: Transactions, steps: Reads, by_client: bool) -> tuple[Int6
     if not by_client:
         return directly_before(steps.key, txns.start[steps.txn], txns.committed_by[steps.txn])
     turn, client = inverse_permutation(txns.by_session)[steps.txn], txns.execution.operations.process[steps.txn]
-    group = steps.key * len(txns.execution.trace.processes) + client
+    group = paired(steps.key, client, len(txns.execution.trace.processes))
     return directly_before(group, turn, np.where(txns.ok[steps.txn], turn, NEVER))
 
 

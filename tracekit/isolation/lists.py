@@ -11,6 +11,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
+from tracekit.isolation.dictionary import NIL
 from tracekit.isolation.relations import (
     NONE,
     Anomalies,
@@ -26,7 +27,8 @@ from tracekit.isolation.relations import (
     own_last,
     run_starts,
 )
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.tables import paired
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 from tracekit.rules.facts import expand_ranges
 from tracekit.trace.columns import numbers_of
 
@@ -56,7 +58,7 @@ class Lists:
         self._compare_unexplained(distinct)
 
     def _names(self, steps: MicroOps) -> Int64:
-        return steps.key * self._width + steps.value
+        return paired(steps.key, steps.value, self._width)
 
     def _usable(self, steps: MicroOps) -> MicroOps:
         """Drops the keys on which an element does not identify its append, and aborted attempts that were retried."""
@@ -66,14 +68,14 @@ class Lists:
         twice, other = lasts & (times > 1), ~appended & (steps.f != F.READ)
         txns.skip(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
         txns.skip(steps.txn[other], "with another change of a list than append")
-        shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[")[steps.value]
+        shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[", steps.value)
         txns.skip(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")
         return steps[~shapeless & ~isin(steps.key, steps.key[twice | other]) & ~(appended & ~lasts & (times > 0))]
 
     def _committed(self, lists: MicroOps) -> tuple[Int64, Int64]:
         """The elements of some lists as (list, append) pairs, without those that no committed transaction appended."""
         owner, value = _elements(self.txns, lists.value)
-        append = lookup(self._names(self._appends), lists.key[owner] * self._width + value)[0]
+        append = lookup(self._names(self._appends), paired(lists.key[owner], value, self._width))[0]
         aborted = np.append(self.txns.failed[self._appends.txn], False)[append]
         good = (append != NONE) & ~aborted
         extended = np.append(good[1:] & (owner[1:] == owner[:-1]), False)[: len(good)]
@@ -104,7 +106,7 @@ class Lists:
     def _compare_unexplained(self, lists: MicroOps) -> None:
         """Compares whole lists if some appends of their key are not recorded. No missing append explains a fork."""
         keys = self.txns.steps.key[self._anomalies["garbage-read"].at]
-        lists = lists[isin(lists.key, keys) & self._ordered[lists.key] & self.txns.values.matching(FLAT)[lists.value]]
+        lists = lists[isin(lists.key, keys) & self._ordered[lists.key] & self.txns.values.matching(FLAT, lists.value)]
         if not len(lists):
             return
         texts = pc.replace_substring_regex(self.txns.values.recorded.take(lists.value), r"\]$", ",")
@@ -150,6 +152,7 @@ class Lists:
 
     def earlier_elements(self, reads: Reads) -> Edges:
         """Write-read edges from the appends of a list's earlier elements to its readers. O(elements read)."""
+        reads = reads if len(self.order) else reads[:0]
         place = lookup(self.order.at, reads.source)[0]
         read, element = expand_ranges(np.searchsorted(self.order.key, reads.key), place)
         return edges(Kind.WR, self.order.txn[element], reads.txn[read], self.order.at[element], reads.at[read])
@@ -157,13 +160,15 @@ class Lists:
 
 def _elements(txns: Transactions, lists: Int64) -> tuple[Int64, Int64]:
     """For each element of the lists with these codes, the index of its list and its own code."""
+    if not len(lists):
+        return np.empty(0, np.int64), np.empty(0, np.int64)
     values = txns.values
-    flat = values.matching(FLAT)[lists]
+    flat = values.matching(FLAT, lists)
     split = pc.split_pattern(pc.utf8_trim(values.recorded.take(lists[flat]).cast(pa.large_string()), "[]"), ",")
     owner = np.flatnonzero(flat)[numbers_of(pc.list_parent_indices(split))]
     code = numbers_of(pc.index_in(split.flatten(), values.recorded.cast(pa.large_string())).fill_null(UNKNOWN_ELEMENT))
     others = []
-    for which in np.flatnonzero(~flat & (lists != NIL) & ~values.matching(r"^\[\]$")[lists]).tolist():
+    for which in np.flatnonzero(~flat & (lists != NIL) & ~values.matching(r"^\[\]$", lists)).tolist():
         members = values.parsed(lists[which])
         codes = (
             [values.code(json_text(member)) for member in members] if isinstance(members, list) else [UNKNOWN_ELEMENT]

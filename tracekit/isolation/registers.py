@@ -9,7 +9,17 @@ from itertools import chain
 import numpy as np
 
 from tracekit.base.arrays import Int64
-from tracekit.isolation.relations import NONE, Anomalies, Inferred, Reads, at_or, final, lookup, own_last
+from tracekit.isolation.relations import (
+    NONE,
+    Anomalies,
+    Inferred,
+    Reads,
+    at_or,
+    final,
+    lookup_values,
+    own_last,
+    run_starts,
+)
 from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
@@ -19,47 +29,51 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     initial: the initial value of each key. one_of: see `Scans`.
     """
     written = steps.f == F.WRITE
-    writes, reads, own = steps[written], steps[~written], own_last(steps, written)[~written]
-    lasting = writes[final(writes) & ~txns.failed[writes.txn]]
-    which, value = _alternatives(reads, one_of)
-    wanted, n = replace(reads[which], value=value), len(reads)
-    agrees = np.bincount(which[value == steps.value[own[which]]], minlength=n) > 0
+    write_rows, read_rows = np.flatnonzero(written), np.flatnonzero(~written)
+    writes, reads, own = steps[write_rows], steps[read_rows], own_last(steps, written)[read_rows]
+    lasts = final(writes) & ~txns.failed[writes.txn]
+    lasting, n = writes[lasts], len(reads)
+    which, wanted = _alternatives(reads, one_of)
+    agrees = np.zeros(n, np.bool_)
+    agrees[which[wanted.value == steps.value[own][which]]] = True
     # A transaction's own later write cannot be the source, even if it has the right value.
-    names, wanted_names = txns.pairs(lasting), txns.pairs(wanted)
-    first, sources = lookup(names, wanted_names)
-    mine = lookup(lasting.key * len(txns) + lasting.txn, wanted.key * len(txns) + wanted.txn)[0]
-    sources -= (mine != NONE) & (at_or(lasting.value, mine) == value)
-    again = np.flatnonzero((first == mine) & (sources > 0))
-    first[again] = len(names) - 1 - lookup(names[::-1], wanted_names[again])[0]
-    source = np.full(n, NONE)
-    source[which[sources > 0]] = first[sources > 0]
-    possible = np.bincount(which, sources + (value == initial[wanted.key]), n)
+    first, sources = lookup_values(txns, lasting, wanted)
+    run, mine = run_starts(steps), np.full(len(steps), NONE, np.int32)
+    mine[run[write_rows[lasts]]] = np.arange(len(lasting), dtype=np.int32)
+    mine = mine[run[read_rows]][which]
+    sources -= (mine != NONE) & (at_or(lasting.value, mine) == wanted.value)
+    if len(again := np.flatnonzero((first == mine) & (sources > 0))):
+        first[again] = len(lasting) - 1 - lookup_values(txns, lasting[::-1], wanted[again])[0]
+    source, explained = np.full(n, NONE, np.int32), np.flatnonzero(sources)
+    source[which[explained]] = first[explained]
+    possible = np.bincount(which, sources + (wanted.value == initial[wanted.key]), n)
     source[possible > 1] = NONE
     writer = np.where(possible > 1, NONE, at_or(lasting.txn, source, txns.initial))
     external, unexplained = own == NONE, ((own == NONE) | ~agrees) & (possible == 0)
     anomalies = _unexplained(txns, wanted[unexplained[which]], writes)
-    anomalies["internal"] = Anomalies(reads.at, steps.at[own])[~external & ~agrees]
+    forgets = np.flatnonzero(~external & ~agrees)
+    anomalies["internal"] = Anomalies(reads.at[forgets], steps.at[own[forgets]])
     resolved = Reads.of(reads, writer, at_or(lasting.at, source))
     return Inferred(resolved[external & ~unexplained], anomalies=anomalies)
 
 
-def _alternatives(reads: MicroOps, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, Int64]:
-    """Every pair of a read and a value that would explain it."""
-    names = zip(reads.at.tolist(), reads.key.tolist(), strict=True) if one_of else ()
-    more = [one_of.get(name, ())[1:] for name in names]
-    which = np.arange(len(more)).repeat([*map(len, more)])
-    value = np.fromiter(chain.from_iterable(more), np.int64)
-    return np.append(np.arange(len(reads)), which), np.append(reads.value, value)
+def _alternatives(reads: MicroOps, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, MicroOps]:
+    """Every pair of a read and a value that would explain it: the read's index, and the read with that value."""
+    if not one_of:
+        return np.arange(len(reads)), reads
+    more = [one_of.get(name, ())[1:] for name in zip(reads.at.tolist(), reads.key.tolist(), strict=True)]
+    which = np.append(np.arange(len(reads)), np.arange(len(more)).repeat([*map(len, more)]))
+    return which, replace(reads[which], value=np.append(reads.value, np.fromiter(chain.from_iterable(more), np.int32)))
 
 
 def _unexplained(txns: Transactions, reads: MicroOps, writes: MicroOps) -> dict[str, Anomalies]:
     """Classifies the reads of values that no other transaction committed, by who did write them."""
     if not len(reads):
         return {}
-    write = lookup(txns.pairs(writes), txns.pairs(reads))[0]
+    write = lookup_values(txns, writes, reads)[0]
     own = np.flatnonzero((at_or(writes.txn, write) == reads.txn) & (at_or(writes.at, write) >= reads.at))
     # Prefer another transaction's write, if there is one.
-    write[own] = len(writes) - 1 - lookup(txns.pairs(writes)[::-1], txns.pairs(reads[own]))[0]
+    write[own] = len(writes) - 1 - lookup_values(txns, writes[::-1], reads[own])[0]
     anomalies = Anomalies(reads.at, at_or(writes.at, write))
     writer = at_or(writes.txn, write)
     others = (write != NONE) & (writer != reads.txn)

@@ -8,9 +8,10 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, factorize
 from tracekit.base.immutable import immutable
-from tracekit.isolation.transactions import MicroOps
+from tracekit.isolation.tables import Ints, Table
+from tracekit.isolation.transactions import MicroOps, Transactions
 from tracekit.rules.facts import Facts
 
 NONE = -1
@@ -18,20 +19,20 @@ NONE = -1
 
 
 @immutable
-class Reads(Facts):
+class Reads(Table):
     """Reads of other transactions' writes.
 
     writer: the transaction that wrote the value, the initial transaction, or `NONE`. source: its step.
     """
 
-    txn: Int64
-    key: Int64
-    value: Int64
-    writer: Int64
-    source: Int64
+    txn: Ints
+    key: Ints
+    value: Ints
+    writer: Ints
+    source: Ints
 
     @classmethod
-    def of(cls, steps: MicroOps, writer: Int64, source: Int64) -> Reads:
+    def of(cls, steps: MicroOps, writer: Ints, source: Ints) -> Reads:
         """Combines read steps with the writes that they saw."""
         return cls(steps.at, steps.txn, steps.key, steps.value, writer, source)
 
@@ -43,24 +44,27 @@ class Kind(IntEnum):
 
 
 @immutable
-class Edges(Facts):
+class Edges(Table):
     """Dependencies: `tail` precedes `head` because of their steps `at` and `to`.
 
     via: a third step that proves it: a read for a write-write edge, and the write that was read for a read-write edge.
     """
 
-    to: Int64
-    via: Int64
-    tail: Int64
-    head: Int64
-    kind: Int64
+    to: Ints
+    via: Ints
+    tail: Ints
+    head: Ints
+    kind: Ints
 
 
 def edges(kind: Kind, tail: Any, head: Any, at: Any = NONE, to: Any = NONE, via: Any = NONE) -> Edges:
     """Edges of one kind, from arrays or scalars. There can be millions, so the columns have 32 bits."""
-    columns = at, to, via, tail, head, int(kind)
+    columns: list[Ints] = [
+        *(np.asarray(column, np.int32) for column in (at, to, via, tail, head)),
+        np.asarray(kind, np.int8),
+    ]
     size = np.broadcast(*columns).size
-    filled: Any = [np.full(size, column, np.int32) for column in columns]
+    filled: Any = [column if column.shape == (size,) else np.full(size, column) for column in columns]
     return Edges(*filled)
 
 
@@ -73,7 +77,7 @@ def between(kind: Kind, first: MicroOps | Reads, second: MicroOps | Reads, via: 
 class Anomalies(Facts):
     """Steps that are wrong in every order of the transactions. other: a step that proves it, or `NONE`."""
 
-    other: Int64
+    other: Ints
 
 
 @immutable
@@ -85,33 +89,53 @@ class Inferred:
     anomalies: dict[str, Anomalies] = field(default_factory=dict)
 
 
-def run_starts(steps: MicroOps | Reads) -> Int64:
-    """For steps sorted by key and `at`, the index of the first step with the same transaction and key."""
+def begins_run(steps: MicroOps | Reads) -> Bool:
+    """For steps sorted by key and `at`, which are the first of their transaction and key."""
     begins = np.ones(len(steps), np.bool_)
     begins[1:] = (steps.key[1:] != steps.key[:-1]) | (steps.txn[1:] != steps.txn[:-1])
-    return np.maximum.accumulate(np.where(begins, np.arange(len(steps)), 0))
+    return begins
 
 
-def own_last(steps: MicroOps, chosen: Bool) -> Int64:
+def run_starts(steps: MicroOps | Reads) -> Ints:
+    """For steps sorted by key and `at`, the index of the first step with the same transaction and key."""
+    starts: Ints = np.maximum.accumulate(np.arange(len(steps), dtype=np.int32) * begins_run(steps))
+    return starts
+
+
+def own_last(steps: MicroOps, chosen: Bool) -> Ints:
     """For each step, the last chosen step of its transaction and key up to and including it, or `NONE`."""
-    last = np.maximum.accumulate(np.where(chosen, np.arange(len(steps)), NONE))
+    last = np.maximum.accumulate(np.arange(1, len(steps) + 1, dtype=np.int32) * chosen) - 1
     return np.where(last >= run_starts(steps), last, NONE)
 
 
 def final(steps: MicroOps | Reads) -> Bool:
     """Which steps are the last of their transaction and key."""
-    last: Bool = np.diff(run_starts(steps), append=-1) != 0
-    return last
+    return np.roll(begins_run(steps), -1)
 
 
-def lookup(table: Int64, wanted: Int64) -> tuple[Int64, Int64]:
+def lookup(table: Ints, wanted: Ints) -> tuple[Ints, Ints]:
     """The first index of each wanted number in a table, or `NONE`, and how often it occurs. O(n log n)."""
-    order = order_by(table)
-    turn, (low, high) = np.argsort(wanted), np.empty((2, len(wanted)), np.int64)  # Sorted queries stay in the cache.
-    low[turn], high[turn] = (np.searchsorted(table[order], wanted[turn], side) for side in ("left", "right"))
-    return np.where(low < high, np.append(order, NONE)[low], NONE), high - low
+    if not len(table) or not len(wanted):
+        return np.full(len(wanted), NONE, np.int32), np.zeros(len(wanted), np.int32)
+    distinct, codes = factorize(np.append(table, wanted))
+    table, wanted = codes[: len(table)], codes[len(table) :]
+    first = np.full(len(distinct), NONE, np.int32)
+    first[table[::-1]] = np.arange(len(table), dtype=np.int32)[::-1]
+    return first[wanted], np.bincount(table, minlength=len(distinct))[wanted]
 
 
-def at_or(column: Int64, rows: Int64, otherwise: int = NONE) -> Int64:
-    """The column's values at some rows, with `otherwise` for the row `NONE`."""
-    return np.append(column, otherwise)[rows]
+def lookup_values(txns: Transactions, writes: MicroOps, reads: MicroOps) -> tuple[Ints, Ints]:
+    """Like `lookup`, for the key and value of each read among the writes."""
+    if len(writes):
+        write = np.full(len(txns.values) + 1, NONE, np.int32)
+        write[writes.value] = np.arange(len(writes), dtype=np.int32)
+        if np.count_nonzero(write != NONE) == len(writes):  # No value was written twice, to any key.
+            write = write[reads.value]
+            fits = (write != NONE) & (writes.key[write] == reads.key)
+            return np.where(fits, write, NONE), fits.astype(np.int32)
+    return lookup(txns.pairs(writes), txns.pairs(reads))
+
+
+def at_or(column: Ints, rows: Ints, otherwise: int = NONE) -> Ints:
+    """The column's values at some rows, with `otherwise` for the row `NONE`. It must fit the column's type."""
+    return np.concatenate([column, np.full(1, otherwise, column.dtype)])[rows]

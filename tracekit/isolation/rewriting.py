@@ -16,7 +16,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, isin
 from tracekit.history.canonical import json_text
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.dictionary import NIL
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 MAX_READS = 5_000_000
 """The most reads into which scans or reads of sets may be expanded."""
@@ -89,7 +90,7 @@ def _members(txns: Transactions, value: int) -> list[str]:
 
 def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
     """Expands the steps on sets. On a key that is read as a number, `add` is an increment instead."""
-    numbers = (steps.f == F.READ) & txns.values.matching(r"^-?\d")[steps.value]
+    numbers = (steps.f == F.READ) & txns.values.matching(r"^-?\d", steps.value)
     steps = replace(steps, f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f))
     changes = steps[(steps.f == F.ADD) | (steps.f == F.REMOVE)]
     mixed = isin(steps.key, changes.key) & ~isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))

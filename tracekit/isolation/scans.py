@@ -14,8 +14,9 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.isolation.dictionary import NIL
 from tracekit.isolation.rewriting import MAX_READS, MicroOp, TooManyReadsError, expand_steps
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
 def returned_rows(txns: Transactions, steps: MicroOps) -> MicroOps:

@@ -113,7 +113,7 @@ class Solver:
             true = np.array(self._sat.get_model(), np.int64)[np.abs(self._of_option) - 1] == self._of_option
             chosen = self.choices.best(np.where(true, self._cost, 2**62))[self.choices.option]
             literals, first = np.unique(self._of_edge[chosen], return_index=True)
-            graph = Graph(self.nodes, self.choices.edges[np.flatnonzero(chosen)[first]] + known.edges, self.budget)
+            graph = known.extended(self.choices.edges[np.flatnonzero(chosen)[first]], in_front=True)
             if (order := graph.sorted(self._hint)) is not None:
                 return order
             guessed = np.arange(len(graph.edges)) < len(literals)

@@ -12,16 +12,19 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.words import count
 from tracekit.execution import Budget
-from tracekit.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions
+from tracekit.isolation.graph import Decision, Graph, Nodes, reads_from, real_time, sessions, without_implied
 from tracekit.isolation.levels import Level
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
-from tracekit.isolation.replay import objections
+from tracekit.isolation.replay import Replay
 from tracekit.isolation.solver import Solver
+from tracekit.isolation.tables import paired
 from tracekit.isolation.versions import Versions
 from tracekit.rules.facts import expand_ranges
 
 SUCCESSORS = 4
 """This many known successors of a version get edges from its readers up front. The others get them on demand."""
+MIN_SHORTENED = 20_000
+"""From this many edges on, it pays to leave out those that session order implies."""
 
 
 def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget) -> Graph:
@@ -33,7 +36,9 @@ def dependencies(versions: Versions, reads: Reads, level: Level, budget: Budget)
     if level.real_time:
         timed, time_nodes = real_time(txns)
         known += timed
-    return Graph(Nodes(len(txns) + 1, time_nodes, level.snapshots), known, budget)
+    nodes = Nodes(len(txns) + 1, time_nodes, level.snapshots)
+    shortened = level.sessions and len(known) >= MIN_SHORTENED
+    return Graph(nodes, known, budget, without_implied(txns, nodes, known) if shortened else None)
 
 
 def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
@@ -49,8 +54,8 @@ def _anti_dependencies(versions: Versions, reads: Reads) -> Edges:
     write, before, at = write[write != NONE], before[write != NONE], at[write != NONE]
     first = np.flatnonzero(np.bincount(write, minlength=len(writes)) == 0)
     write, at = np.append(write, first), np.append(at, writes.at[first])
-    version = writes.key[write] * (len(txns) + 1) + np.append(before, np.full(len(first), txns.initial))
-    by_version, read = order_by(version), reads.key * (len(txns) + 1) + reads.writer
+    version = paired(writes.key[write], np.append(before, np.full(len(first), txns.initial)), len(txns) + 1)
+    by_version, read = order_by(version), paired(reads.key, reads.writer, len(txns) + 1)
     low, high = (np.searchsorted(version[by_version], read, side) for side in ("left", "right"))
     read, later = expand_ranges(low, np.minimum(high, low + SUCCESSORS))
     later = by_version[later]
@@ -65,15 +70,15 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
     """
     nodes, budget, evident = graph.nodes, graph.budget, len(graph.edges)
     order: Int64 | None = first
-    solver = None
-    while order is not None and len(wrong := objections(versions, reads, nodes, order, budget)):
+    solver, replay = None, Replay(versions, reads, nodes, budget)
+    while order is not None and len(wrong := replay.objections(order)):
         if budget.left <= 0:
             where = versions.txns.event(versions.txns.steps.txn[wrong.at.min()])
             left = f"the last order that was tried fails at {count(len(unique(wrong.at)), 'step')} (first: {where})"
             return Decision(graph, evident, order, reason=budget.spent.reworded(f"{budget.spent}: {left}"))
         forced, wrong = wrong.pruned(graph.contradicts(wrong.edges, order))
         if len(forced):
-            graph = Graph(nodes, graph.edges + forced, budget)
+            graph = graph.extended(forced)
             order = graph.sorted(order)
             if order is None or solver is None:
                 continue
@@ -95,5 +100,5 @@ def _explain_conflict(solver: Solver, graph: Graph, hint: Int64, evident: int) -
         forced, choices = choices.pruned(graph.contradicts(choices.edges, order))
         if not len(forced):
             return Decision(graph, evident, conflict=solver.conflict())
-        graph = Graph(graph.nodes, graph.edges + forced, graph.budget)
+        graph = graph.extended(forced)
     return Decision(graph, evident)

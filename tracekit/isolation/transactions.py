@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from dataclasses import replace
 from enum import IntEnum
@@ -19,17 +18,15 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.consistency.history import history_of
 from tracekit.execution import Execution
-from tracekit.history.canonical import canonical, json_text
 from tracekit.history.models.responses import ACKNOWLEDGEMENTS, are_exceptions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
-from tracekit.rules.facts import Facts, expand_ranges
+from tracekit.isolation.dictionary import NIL, Dictionary, encode
+from tracekit.isolation.tables import Ints, Table, paired
+from tracekit.rules.facts import expand_ranges
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.steps import parse_steps
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.history import MICRO_OPERATIONS, describe_step
-
-NIL = -1
-"""The code for a missing value or key."""
 
 
 class F(IntEnum):
@@ -40,61 +37,15 @@ class F(IntEnum):
 
 
 @immutable
-class MicroOps(Facts):
+class MicroOps(Table):
     """Micro-operations. `at` is the index of the recorded step and rises within a transaction. Keys and values are
     codes.
     """
 
-    txn: Int64
-    f: Int64
-    key: Int64
-    value: Int64
-
-
-class Dictionary:
-    """Maps codes to strings: first those that were recorded, then those that `code` adds."""
-
-    def __init__(self, recorded: pa.Array) -> None:
-        self.recorded = recorded
-        self._added: list[str] = []
-
-    def __len__(self) -> int:
-        return len(self.recorded) + len(self._added)
-
-    def text(self, code: int) -> str:
-        """The string for a code; ``null`` for `NIL`."""
-        if code >= len(self.recorded):
-            return self._added[code - len(self.recorded)]
-        return "null" if code == NIL else str(self.recorded[int(code)].as_py())
-
-    def parsed(self, code: int) -> Any:
-        """The string parsed as JSON, or the string itself if it is not JSON."""
-        try:
-            return json.loads(self.text(code), parse_constant=str, parse_float=_finite)
-        except (ValueError, RecursionError):
-            return self.text(code)
-
-    def code(self, text: str) -> int:
-        """The code of a string, which is added if it is new. The first call takes O(strings)."""
-        if text not in self._codes:
-            self._codes[text] = len(self)
-            self._added.append(text)
-        return self._codes[text]
-
-    def matching(self, pattern: str) -> Bool:
-        """For each code, whether it is a recorded string that matches a regular expression."""
-        matches = numbers_of(pc.match_substring_regex(self.recorded, pattern))
-        return np.append(matches, np.zeros(len(self._added) + 1, np.bool_))
-
-    @cached_property
-    def _codes(self) -> dict[str, int]:
-        return {text: code for code, text in enumerate(self.recorded.to_pylist())} | {"null": NIL}
-
-
-def _finite(text: str) -> float:
-    if not np.isfinite(number := float(text)):
-        raise ValueError("JSON cannot hold it")
-    return number
+    txn: Ints
+    f: Ints
+    key: Ints
+    value: Ints
 
 
 class Transactions:
@@ -112,7 +63,7 @@ class Transactions:
     any_initial: whether the user declares ``initial=any``.
     nil_is_unknown: whether the user declares ``nil=any``, so that a read of nil has an unknown result.
     steps: all recorded steps, each at its own index.
-    version: the version of each step if the store numbers its writes, else -1.
+    version: the version of each step if the store numbers its writes, else -1. None if it numbers none.
     unreadable_from: the time from which some transaction may have written anything, or `NEVER`.
     reasons: what was skipped. If there is any reason, no level can be said to hold.
     """
@@ -122,14 +73,15 @@ class Transactions:
         self.execution, self.initial = execution, len(operations)
         self.reasons: list[Statement] = []
         self.ok, self.failed = operations.outcome == Outcome.OK, operations.outcome == Outcome.FAIL
-        self.start, self.end = np.where(operations.doubtful, BEGINNING, operations.start), operations.end
+        self.start, self.end = operations.start, operations.end
+        if operations.doubtful.any():
+            self.start = np.where(operations.doubtful, BEGINNING, operations.start)
         history = execution.derive(history_of)
         skew, choice = history.skew or 0, history.choice
         self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
         offsets, items, present = _recorded(trace)
-        listed = self._choose_rows(np.where(present, np.diff(offsets), -1))
-        txn, members = expand_ranges(offsets[self.row], offsets[self.row + 1])
-        self._read_steps(items, txn, members, np.flatnonzero(~listed))
+        listed = self._choose_rows(np.where(present, np.diff(offsets).astype(np.int32), -1))
+        self._read_steps(items, offsets, np.flatnonzero(~listed))
         self._note_unreadable(listed)
         self._note_mismatches(offsets, items, present)
         declared = choice.initial if choice else None
@@ -138,7 +90,7 @@ class Transactions:
             None if declared in (None, "any") else NIL if declared == "null" else self.values.code(str(declared))
         )
 
-    def _choose_rows(self, sizes: Int64) -> Bool:
+    def _choose_rows(self, sizes: Ints) -> Bool:
         """Sets `row` and `answered`, and returns which operations list steps. sizes: each row's steps, or -1."""
         operations = self.execution.operations
         asked, reported = sizes[operations.row], np.where(operations.completion >= 0, sizes[operations.completion], -1)
@@ -149,22 +101,24 @@ class Transactions:
         self.row = np.where(completed | self.answered, operations.completion, operations.row)
         return listed
 
-    def _read_steps(self, items: Mapping[str, Column], txn: Int64, members: Int64, plain: Int64) -> None:
-        """Reads the listed steps, given by transaction and row in `items`, and then the plain operations."""
+    def _read_steps(self, items: Mapping[str, Column], offsets: Int64, plain: Int64) -> None:
+        """Reads the listed steps, and then the plain operations. offsets: where each row's steps begin in `items`."""
+        txn, members = _members(offsets, self.row)
         trace, operations = self.execution.trace, self.execution.operations
-        self._name, self.names = _encode((items.get("f"), members), (operations.f, plain))
-        key, self.keys = _encode((_unquote(items.get("key")), members), (_unquote(operations.key), plain))
-        f = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN])[self._name]
+        self._name, self.names = encode((items.get("f"), members), (operations.f, plain))
+        self._name = self._name.astype(np.int8) if len(self.names) < 128 else self._name
+        key, self.keys = encode((_unquote(items.get("key")), members), (_unquote(operations.key), plain))
+        f = np.array([*map(_meaning, self.names.recorded.to_pylist()), F.UNKNOWN], np.int8)[self._name]
         self._listed_steps = len(txn)
         if "value" not in items:  # The field has another name, so every read and write would appear to be of nil.
             f[: len(txn)] = F.UNKNOWN
         if not len(txn) and not len(self.keys):
             key[(f != F.UNKNOWN) & (f != F.SCAN)] = self.keys.code("the register")
         rows = np.append(operations.row[plain], self.row[plain])
-        value, self.values = _encode((items.get("value"), members), (trace.get("value"), rows), json=True)
+        value, self.values = encode((items.get("value"), members), (trace.get("value"), rows), json=True)
         value, argument, answer = np.split(value, [len(txn), len(f)])
         by_answer = isin(f[len(txn) :], (F.READ, F.SCAN)) | ((f[len(txn) :] == F.WRITE) & (argument == NIL))
-        refused = ~by_answer & (answer != argument) & self.values.matching("^false$")[answer]
+        refused = ~by_answer & (answer != argument) & self.values.matching("^false$", answer)
         f[len(txn) :][refused] = F.UNKNOWN
         if (stores := self.ok[plain] & isin(f[len(txn) :], (F.WRITE, F.APPEND)) & ~by_answer).any():
             acknowledges = np.append(numbers_of(pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))), True)
@@ -172,10 +126,14 @@ class Transactions:
             if are_exceptions(another, stores & (answer == argument)):
                 self.skip(plain[another], "whose response names another value than was written", Why.CONTRADICTORY)
         value = np.append(value, np.where(by_answer, answer, argument))
-        self.steps = MicroOps(np.arange(len(f)), np.append(txn, plain), f, key, value)
-        self.version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
-        if "version" in items and items["version"].present.any():
-            self.version[: len(txn)] = _numbers(items["version"], members)
+        columns: Any = np.arange(len(f), dtype=np.int32), np.concatenate([txn, plain], dtype=np.int32), f, key, value
+        self.steps = MicroOps(*columns)
+        self.version: Int64 | None = None
+        numbered = "version" in items and items["version"].present.any()
+        if numbered or "history.revision" in trace:
+            self.version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
+            if numbered:
+                self.version[: len(txn)] = _numbers(items["version"], members)
 
     def _note_unreadable(self, listed: Bool) -> None:
         """Notes the steps that cannot be read.
@@ -184,6 +142,8 @@ class Transactions:
         """
         steps = self.steps
         unknown = (steps.f == F.UNKNOWN) | ((steps.key == NIL) & (steps.f != F.SCAN))
+        odd = unknown | ((steps.f == F.WRITE) & (steps.value == NIL))
+        steps, unknown = steps[odd], unknown[odd]
         blank = (~listed[steps.txn] & unknown & (steps.key == NIL)) | ((steps.f == F.WRITE) & (steps.value == NIL))
         blank &= ~self.answered[steps.txn]
         counts = ~self.failed[steps.txn]
@@ -201,11 +161,15 @@ class Transactions:
         """
         operations = self.execution.operations
         both = np.flatnonzero(self.ok & (operations.invoke >= 0) & present[operations.invoke] & present[self.row])
+        if not len(both):
+            return
         asked, reported = operations.invoke[both], self.row[both]
         surplus = np.diff(offsets)[reported] - np.diff(offsets)[asked]
         of, step = expand_ranges(offsets[asked], np.where(surplus == 0, offsets[asked + 1], offsets[asked]))
         shift = (offsets[reported] - offsets[asked])[of]
-        f = self.steps.f[np.searchsorted(self.steps.txn[: self._listed_steps], both)[of] + step - offsets[asked][of]]
+        f = self.steps.f[
+            np.searchsorted(self.steps.txn[: self._listed_steps], both.astype(np.int32))[of] + step - offsets[asked][of]
+        ]
         differs = np.zeros(len(step), np.bool_)
         for name in ("f", "key", "value"):
             if (column := items.get(name)) is not None:
@@ -220,7 +184,7 @@ class Transactions:
     @staticmethod
     def _differ(name: str, column: Column, first: Int64, second: Int64) -> Bool:
         """Whether a field of some steps still differs from that of others once its spelling is ignored."""
-        codes, texts = _encode(
+        codes, texts = encode(
             (_unquote(column) if name == "key" else column, np.append(first, second)), json=name == "value"
         )
         if name == "f":
@@ -230,7 +194,7 @@ class Transactions:
 
     def pairs(self, steps: MicroOps) -> Int64:
         """One number for each step's key and value. It is valid until `values` grows."""
-        return steps.key * (len(self.values) + 1) + steps.value
+        return paired(steps.key, steps.value, len(self.values) + 1)
 
     def __len__(self) -> int:
         return self.initial
@@ -296,6 +260,16 @@ def _recorded(trace: Trace) -> tuple[Int64, Mapping[str, Column], Bool]:
     return np.zeros(len(trace) + 1, np.int64), {}, np.zeros(len(trace), np.bool_)
 
 
+def _members(offsets: Int64, rows: Int64) -> tuple[Ints, Ints]:
+    """For each step of some rows, the index of its row among them and its own index."""
+    begin = offsets[rows]
+    sizes = offsets[rows + 1] - begin
+    owner = np.arange(len(rows), dtype=np.int32).repeat(sizes)
+    members = (begin + sizes - np.cumsum(sizes))[owner]
+    members += np.arange(len(members), dtype=np.int32)
+    return owner, members
+
+
 def _unquote(keys: Column | None) -> Column | None:
     """Unquotes string keys, which formats write as JSON if other keys are numbers or ranges."""
     if keys is None or keys.texts is None or not pc.any(pc.starts_with(keys.texts, '"')).as_py():
@@ -305,31 +279,7 @@ def _unquote(keys: Column | None) -> Column | None:
     return replace(keys, texts=pa.array([text.encode("utf-8", "backslashreplace") for text in texts], pa.string()))
 
 
-def _quote(values: pa.Array) -> pa.Array:
-    """Quotes bare strings, so that the value ``a`` in a table equals the element of ``["a"]``."""
-    as_json = pc.match_substring_regex(values, r'^(["\[{]|(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false|null)$)')
-    if pc.all(as_json).as_py():
-        return values
-    bare = pc.invert(as_json)
-    return pc.replace_with_mask(values, bare, pa.array([*map(json_text, values.filter(bare).to_pylist())]))
-
-
 def _numbers(column: Column | None, rows: Int64) -> Int64:
     if column is None or column.texts is not None or column.values.dtype.kind != "i":
         return np.full(len(rows), -1)
     return np.where(column.present[rows], column.values[rows], -1).astype(np.int64)
-
-
-def _encode(*parts: tuple[Column | None, Int64], json: bool = False) -> tuple[Int64, Dictionary]:
-    """Encodes rows of several columns with one dictionary. json: whether to canonicalize the strings as JSON."""
-    codes, texts = [], [pa.array(["null"], pa.string())]
-    for column, rows in parts:
-        if column is None or not len(rows):
-            codes.append(np.zeros(len(rows), np.int64))
-            continue
-        encoded = (canonical(column) if json else column).take(rows).to_arrow().dictionary_encode()
-        own = numbers_of(encoded.indices.fill_null(-1))
-        codes.append(np.where(own < 0, 0, own + sum(map(len, texts))))
-        texts.append(encoded.dictionary.cast(pa.string()))
-    merged = (_quote(pa.concat_arrays(texts)) if json else pa.concat_arrays(texts)).dictionary_encode()
-    return numbers_of(merged.indices).astype(np.int64)[np.concatenate(codes)] - 1, Dictionary(merged.dictionary[1:])

@@ -14,13 +14,15 @@ from tracekit.execution import Execution
 from tracekit.history.operations import NEVER
 from tracekit.isolation import registers
 from tracekit.isolation.counters import Counters
+from tracekit.isolation.dictionary import NIL
 from tracekit.isolation.initial import initial_state
 from tracekit.isolation.key_order import directly_before, key_order
 from tracekit.isolation.lists import Lists
-from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, between, edges, final, lookup
+from tracekit.isolation.relations import NONE, Anomalies, Edges, Kind, Reads, between, edges, final
 from tracekit.isolation.rewriting import rewrite, without_unknown
 from tracekit.isolation.scans import Scans, returned_rows
-from tracekit.isolation.transactions import NIL, F, MicroOps, Transactions
+from tracekit.isolation.tables import paired
+from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
 class Versions:
@@ -128,6 +130,8 @@ class Versions:
 
     def _order_by_numbers(self) -> Edges:
         """The version order given by the store's version numbers."""
+        if self.txns.version is None:
+            return edges(Kind.WW, [], [])
         version = self.txns.version[self.writes.at]
         numbered = (version >= 0) & self.txns.ok[self.writes.txn]
         if numbered.any():
@@ -152,14 +156,20 @@ class Versions:
 
     def write_of(self, txn: Int64, key: Int64) -> Int64:
         """The row in `writes` for each transaction and key, or `NONE` if it does not write that key."""
-        width = len(self.txns) + 1
-        return lookup(self.writes.key * width + self.writes.txn, key * width + txn)[0]
+        wanted = paired(key, txn, len(self.txns) + 1)
+        row = np.searchsorted(self._write_codes[:-1], wanted)
+        return np.where(self._write_codes[row] == wanted, row, NONE)
+
+    @cached_property
+    def _write_codes(self) -> Int64:
+        """The key and transaction of each write as one ascending number, and a last one that matches nothing."""
+        return np.append(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
     def sources(self, read: Reads) -> tuple[MicroOps, bool]:
         """The other transactions' writes that would explain one read, and whether the initial value would."""
         at, key = int(read.at[0]), int(read.key[0])
         values = self.one_of.get((at, key), read.value)
-        writes = self.writes[slice(*np.searchsorted(self.writes.key, [key, key + 1]))]
+        writes = self.writes[slice(*np.searchsorted(self.writes.key, np.array([key, key + 1], self.writes.key.dtype)))]
         return writes[isin(writes.value, values) & (writes.txn != read.txn)], self.initial.values[key] in values
 
 
@@ -181,11 +191,17 @@ def non_repeatable_reads(versions: Versions, reads: Reads) -> dict[str, Anomalie
 
 def _by_type(txns: Transactions, steps: MicroOps) -> tuple[Bool, Bool]:
     """Which steps are on lists, and which on counters. The type of an unchanged key is guessed from its values."""
-    listed, counted = (isin(steps.key, steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
-    unchanged = ~isin(steps.key, steps.key[steps.f != F.READ])
+
+    def keys_of(some: Int64) -> Bool:
+        chosen = np.zeros(len(txns.keys) + 1, np.bool_)
+        chosen[some] = True
+        return chosen
+
+    listed, counted = (keys_of(steps.key[steps.f == f]) for f in (F.APPEND, F.INCREMENT))
+    unchanged = ~keys_of(np.compress(steps.f != F.READ, steps.key))
+    reads = steps[unchanged[steps.key]]
     collections = listed.any() or (txns.steps.f == F.ADD).any() or txns.execution.model_name == "list-append"
-    looks_listed = txns.values.matching(r"^\[" if collections else r"^\[\]$")[steps.value]
-    listed |= unchanged & isin(steps.key, steps.key[looks_listed])
+    listed |= keys_of(reads.key[txns.values.matching(r"^\[" if collections else r"^\[\]$", reads.value)])
     if counted.any():
-        counted |= unchanged & ~isin(steps.key, steps.key[txns.values.matching(r"^[^0]|..")[steps.value]])
-    return listed, counted & ~listed
+        counted |= unchanged & ~keys_of(reads.key[txns.values.matching(r"^[^0]|..", reads.value)])
+    return listed[steps.key], (counted & ~listed)[steps.key]

@@ -13,22 +13,26 @@ T2, through T3. T4 reads x from T1, so T2 must commit before T1. Session order s
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
+from functools import cached_property
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.consistency.causal.past import CausalPast
+from tracekit.consistency.digraph import adjacency, narrow
 from tracekit.execution import Budget
 from tracekit.isolation.graph import SETUP_STEPS, Decision, Graph, Nodes, likely_order, reads_from, sessions
 from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
+from tracekit.isolation.tables import paired
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
 
-Pairs = tuple[Int64, Int64]
+Pairs = tuple[NDArray[Any], NDArray[Any]]
 """Writes that were seen, and the reads that returned another write instead."""
 
 
@@ -70,62 +74,66 @@ def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Dec
     reads, hint = reads.by("txn", "key"), likely_order(txns)
     seen = reads_from(txns, reads) + versions.lists.earlier_elements(reads)
     in_sessions = versions.levels != "elle" or level == "causal"
-    causes = Graph(nodes, seen + sessions(txns) if in_sessions else seen, budget)
-    order = causes.sorted(hint)
-    if order is None:
-        return Decision(causes, len(causes.edges), by_visibility=True)
+    given = [seen, sessions(txns)] if in_sessions else [seen]
     sweep, reason = _Sweep(versions, reads), None
     if level == "causal":
+        causes = Graph(nodes, given, budget)
+        if (order := causes.sorted(hint)) is None:
+            return Decision(causes, len(causes.edges), by_visibility=True)
         in_past, reason = sweep.causal(causes, order)
         pairs = [in_past]
     elif level == "read-atomic":
         pairs = [sweep.direct(seen, atomic=True), *([sweep.own_session()] if in_sessions else [])]
     else:  # Elle's read committed is Adya's PL-2, which lets a transaction read an older version after a newer one.
         pairs = [] if versions.levels.startswith("elle") else [sweep.direct(seen, atomic=False)]
-    write, read = (np.concatenate([np.empty(0, np.int64), *(pair[side] for pair in pairs)]) for side in (0, 1))
+    write, read = (np.concatenate([np.empty(0, np.int32), *(pair[side] for pair in pairs)]) for side in (0, 1))
     later = edges(Kind.WW, writes.txn[write], reads.writer[read], writes.at[write], reads.source[read], reads.at[read])
-    known = causes.edges + versions.order + edges(Kind.WW, txns.initial, later.tail[later.head == txns.initial])
-    graph = Graph(nodes, known + later, budget)
+    known = [*given, versions.order, edges(Kind.WW, txns.initial, later.tail[later.head == txns.initial])]
+    graph = Graph(nodes, [*known, later], budget)
     order = graph.sorted(hint)
-    return Decision(graph, len(known), order, reason=None if order is None else reason, by_visibility=True)
+    if order is None and level != "causal" and (causes := Graph(nodes, given, budget)).sorted(hint) is None:
+        return Decision(causes, len(causes.edges), by_visibility=True)
+    return Decision(graph, sum(map(len, known)), order, reason=None if order is None else reason, by_visibility=True)
 
 
 class _Sweep:
-    """The reads, sorted by transaction and key, in the form that the kernels take."""
+    """Finds what readers had seen. The reads are sorted by transaction and key."""
 
     def __init__(self, versions: Versions, reads: Reads) -> None:
         self.txns, self.writes, self.reads = versions.txns, versions.writes, reads
-        self.table = np.stack([reads.key, reads.writer, reads.at], axis=1)
-        self.first = np.searchsorted(reads.txn, np.arange(len(self.txns) + 1))
-        client = self.txns.execution.operations.process
-        # Its client's later transactions need not follow an open one, so it gets a session of its own.
-        alone = client.max(initial=0) + 1 + np.arange(len(client))
-        self.session = np.where(self.txns.in_session & self.txns.ok, client, alone)
-        self.turn = inverse_permutation(self.txns.by_session) + 1
-        self._room = np.empty((len(reads), 2), np.int64)
 
-    def _pairs(self, kernel: Callable[..., int], *arguments: Int64) -> Pairs:
-        while (size := kernel(*arguments, self._room)) > len(self._room):
-            self._room = np.empty((size, 2), np.int64)
-        return self._room[:size, 0].copy(), self._room[:size, 1].copy()
+    @cached_property
+    def session(self) -> Int64:
+        """The session of each transaction. Its client's later ones need not follow an open one, so that is alone."""
+        client = self.txns.execution.operations.process
+        alone = client.max(initial=0) + 1 + np.arange(len(client), dtype=np.int32)
+        return np.where(self.txns.in_session & self.txns.ok, client, alone)
 
     def direct(self, seen: Edges, atomic: bool) -> Pairs:
         """A transaction has seen those that it read from: from that read on or, if atomic, from its start."""
-        seen = seen.by("to").first("head", "tail")
-        rows = np.stack([seen.head, seen.tail, np.where(atomic, NONE, seen.to)], axis=1).astype(np.int64)
-        order = order_by(self.writes.txn)
-        first = np.searchsorted(self.writes.txn[order], np.arange(len(self.txns) + 1))
-        kernel = kernels("visibility", work=16 * len(rows)).seen_directly
-        write, read = self._pairs(kernel, rows, self.table, self.first, self.writes.key[order], first)
-        return order[write], read
+        reads, writes, n = self.reads, self.writes, len(self.txns)
+        first_seen, by_reader = adjacency(n, seen.head, np.arange(len(seen), dtype=np.int32))
+        first_read, read_keys = adjacency(n, reads.txn, reads.key)
+        first_write, by_writer = adjacency(n, writes.txn, np.arange(len(writes), dtype=np.int32))
+        arguments = (
+            atomic, first_seen, seen.tail[by_reader], seen.to[by_reader], first_read, read_keys, narrow(reads.writer),
+            narrow(reads.at), first_write, narrow(writes.key[by_writer]),
+        )  # fmt: skip
+        pairs, run = np.empty((len(reads), 2), np.int32), kernels("visibility", work=16 * len(seen))
+        while (size := run.seen_directly(*arguments, pairs)) > len(pairs):
+            pairs = np.empty((size, 2), np.int32)
+        write, read = by_writer[pairs[:size, 0]], pairs[:size, 1]
+        order = order_by(reads.txn[read], writes.txn[write])
+        return write[order], read[order]
 
     def own_session(self) -> Pairs:
         """A transaction has seen the earlier transactions of its session."""
         writes, reads, width = self.writes, self.reads, len(self.txns) + 1
-        order = np.flatnonzero(self.txns.ok[writes.txn])
-        order = order[np.argsort((writes.key * width + self.turn[writes.txn])[order])]
-        written = (writes.key * width + self.turn[writes.txn])[order]
-        last = np.searchsorted(written, reads.key * width + self.turn[reads.txn]) - 1
+        order, turn = np.flatnonzero(self.txns.ok[writes.txn]), inverse_permutation(self.txns.by_session)
+        written = paired(writes.key, turn[writes.txn], width)
+        order = order[order_by(written[order])]
+        by_key, last = order_by(reads.key), np.empty(len(reads), np.int64)  # Sorted queries stay in the cache.
+        last[by_key] = np.searchsorted(written[order], paired(reads.key, turn[reads.txn], width)[by_key]) - 1
         read = np.flatnonzero(last >= 0)
         write, client = order[last[read]], self.txns.execution.operations.process[reads.txn[read]]
         same = (writes.key[write] == reads.key[read]) & (self.session[writes.txn[write]] == client)
@@ -139,6 +147,6 @@ class _Sweep:
         past = CausalPast(order, (causes.tail, causes.head), np.append(self.session, 0), (reads.txn, reads.key, source))
         followed = np.flatnonzero(isin(writes.txn, causes.tail))
         conflicts = past.conflicts(writes.txn[followed], writes.key[followed], len(txns.keys), causes.budget)
-        write = followed[conflicts.write]
+        write = narrow(followed)[conflicts.write]
         by_session = order_by(self.session[writes.txn[write]], conflicts.read)
-        return (write[by_session], conflicts.read[by_session].astype(np.int64)), conflicts.reason
+        return (write[by_session], conflicts.read[by_session]), conflicts.reason

@@ -57,7 +57,39 @@ def topological_order(first: Narrow, tail: Narrow, hint: Array, order_out: Array
 
 
 @kernel
-def components(first: Narrow, head: Narrow, component_out: Array) -> None:
+def mark_implied(
+    first: Narrow,
+    incoming: Narrow,
+    tail: Narrow,
+    members: Narrow,
+    chain: Narrow,
+    chains: int,
+    needed_out: NDArray[np.bool_],
+) -> None:
+    """Clears the edges between two chains for which another one starts no earlier and ends no later. O(n + e).
+
+    That one stays, and so do all edges within a chain, so the same paths exist.
+
+    first, incoming: the numbers of the edges into each node.
+    members, chain: the nodes that lie on chains, in their order, and the chain of each.
+    """
+    position = np.full(len(first), -1, np.int32)
+    for i in range(len(members)):
+        position[members[i]] = i
+    latest, latest_for = np.zeros(chains, np.int32), np.full(chains, -1, np.int32)
+    for i in range(len(members)):
+        for e in range(first[members[i]], first[members[i] + 1]):
+            start = position[tail[incoming[e]]]
+            if start < 0 or chain[start] == chain[i]:
+                continue
+            if latest_for[chain[start]] == chain[i] and start <= latest[chain[start]]:
+                needed_out[incoming[e]] = False
+            else:
+                latest[chain[start]], latest_for[chain[start]] = start, chain[i]
+
+
+@kernel
+def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
     """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without recursion). O(n + e)."""
     n = len(component_out)
     number, low, cursor = np.full(n, -1, np.int64), np.zeros(n, np.int64), first.copy()

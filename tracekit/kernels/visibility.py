@@ -1,9 +1,4 @@
-"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup & Pavlogiannis 2025, AWDIT).
-
-`reads` has the columns KEY, WRITER and STEP, sorted by transaction and key. The reads of transaction t are
-``first_read[t]:first_read[t + 1]``. Results are (write, read) pairs. The kernels return their total number, and write
-as many as fit.
-"""
+"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup & Pavlogiannis 2025)."""
 
 from __future__ import annotations
 
@@ -12,35 +7,53 @@ from numpy.typing import NDArray
 
 from tracekit.kernels.engine import kernel
 
-Array = NDArray[np.int64]
+from .causal_past import last_below
 
-KEY, WRITER, STEP = 0, 1, 2
+Array = NDArray[np.int32]
+
+NEVER = 2**31 - 1
 
 
 @kernel
 def seen_directly(
-    seen: Array, reads: Array, first_read: Array, keys: Array, first_write: Array, pairs_out: Array
+    atomic: bool,
+    first_seen: Array,
+    seen: Array,
+    seen_at: Array,
+    first_read: Array,
+    read_keys: Array,
+    sources: Array,
+    read_at: Array,
+    first_write: Array,
+    write_keys: Array,
+    pairs_out: Array,
 ) -> int:
-    """Finds the pairs for transactions that a reader saw directly. O(n^1.5 log n).
+    """Pairs the writes of the transactions that a reader saw directly with its reads of other writes. O(n^1.5 log n).
 
-    The two sorted lists of keys are intersected by binary search, so the shorter one determines the cost.
+    Each ``first_*`` says where each transaction's rows begin in the arrays that follow it. Reads and writes are sorted
+    by key, and the two lists are intersected by binary search, so the shorter one determines the cost.
 
-    seen: rows of (reader, writer, the step after which it counts as seen). keys: the written keys, laid out like reads.
+    atomic: whether a transaction counts as seen from the reader's start, and not only after the step `seen_at`.
+    Returns the number of (write, read) pairs, of which it writes as many as fit.
     """
-    pairs = 0
-    for row in range(len(seen)):
-        reader, writer, since = seen[row, 0], seen[row, 1], seen[row, 2]
-        read, read_end = first_read[reader], first_read[reader + 1]
-        write, write_end = first_write[writer], first_write[writer + 1]
-        while read < read_end and write < write_end:
-            if reads[read, KEY] < keys[write]:
-                read += np.searchsorted(reads[read:read_end, KEY], keys[write])
-            elif reads[read, KEY] > keys[write]:
-                write += np.searchsorted(keys[write:write_end], reads[read, KEY])
-            else:
-                if reads[read, WRITER] != writer and reads[read, STEP] > since:
-                    if pairs < len(pairs_out):
-                        pairs_out[pairs, 0], pairs_out[pairs, 1] = write, read
-                    pairs += 1
-                read += 1
+    since, pairs = np.full(len(first_seen), NEVER, np.int32), 0
+    for reader in range(len(first_seen) - 1):
+        read_end = first_read[reader + 1]
+        for row in range(first_seen[reader], first_seen[reader + 1]):
+            since[seen[row]] = min(since[seen[row]], -1 if atomic else seen_at[row])
+        for row in range(first_seen[reader], first_seen[reader + 1]):
+            writer = seen[row]
+            read, write, write_end = first_read[reader], first_write[writer], first_write[writer + 1]
+            while since[writer] != NEVER and read < read_end and write < write_end:
+                if read_keys[read] < write_keys[write]:
+                    read = last_below(read_keys, read + 1, read_end, write_keys[write]) + 1
+                elif read_keys[read] > write_keys[write]:
+                    write = last_below(write_keys, write + 1, write_end, read_keys[read]) + 1
+                else:
+                    if sources[read] != writer and read_at[read] > since[writer]:
+                        if pairs < len(pairs_out):
+                            pairs_out[pairs, 0], pairs_out[pairs, 1] = write, read
+                        pairs += 1
+                    read += 1
+            since[writer] = NEVER
     return pairs

@@ -295,7 +295,7 @@ def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list
     tail, head, nodes = _renumber(constraints.start[chosen], constraints.end[chosen], len(place))
     by_tail = order_by(tail)
     chosen, tail, head = chosen[by_tail], tail[by_tail], head[by_tail]
-    component = np.empty(nodes, np.int64)
+    component = np.empty(nodes, np.int32)
     kernels("graphs", work=nodes + len(tail)).components(*adjacency(nodes, tail, head), component)
     cyclic = np.flatnonzero(np.bincount(component) > 1)
     inner = np.flatnonzero(component[tail] == component[head])

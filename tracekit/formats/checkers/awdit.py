@@ -7,7 +7,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.formats.checkers.sessions import Accesses, Text, integers, runs, starts_with_match, with_lines
+import numpy as np
+
+from tracekit.base.arrays import isin
+from tracekit.formats.checkers.sessions import Accesses, parse_lines, runs, starts_with_match, with_lines
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
 from tracekit.trace.trace import Trace
@@ -16,13 +19,12 @@ STEP = r"[rw][ \t]+\d{1,20}[ \t]+\d{1,20}"
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's history. O(n log n). Raises TracekitError like `Text` and `Accesses.trace`."""
-    text = Text.of_lines(path, read_bytes(path), rf"{STEP}|-+|=+", "r KEY VALUE, w KEY VALUE, ----- or =====")
-    at = text.find(b"rw")
-    key, value = map(integers, text.fields(b"rw-=", 2))
-    session, txn = runs(text.count(b"=", at)), text.count(b"-=", at)
-    steps = Accesses(session, txn, text.has(b"w", at), key, value, line=text.count(b"\n", at) + 1)
-    return [with_lines(steps.trace(path, "nil"), steps, "awdit", text.data, r"^\s*(?:-+|=+)\s*$")]
+    """Reads the file's history. O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`."""
+    data = read_bytes(path)
+    marks, at, (key, value) = parse_lines(path, data, False, "r KEY VALUE, w KEY VALUE, ----- or =====")
+    session, txn = runs(np.cumsum(marks == ord("="))[at]), np.cumsum(isin(marks, list(b"-=")), dtype=np.int64)[at]
+    steps = Accesses(session, txn, marks[at] == ord("w"), key, value, line=at + 1)
+    return [with_lines(steps.trace(path, "nil"), steps, "awdit", data, r"^\s*(?:-+|=+)\s*$")]
 
 
 FORMAT = Format(

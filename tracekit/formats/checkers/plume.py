@@ -6,15 +6,14 @@ A key starts at 0, unless a transaction writes 0 to it. All aborted transactions
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Any
 
 import numpy as np
-import pyarrow as pa
 
-from tracekit.base.arrays import Int64, order_by
-from tracekit.formats.checkers.sessions import Accesses, Text, column, integers, starts_with_match, with_lines
+from tracekit.base.arrays import Int64, combine_codes, factorize, order_by
+from tracekit.formats.checkers.sessions import Accesses, parse_lines, starts_with_match, with_lines
 from tracekit.formats.format import Format
 from tracekit.formats.text import read_bytes
-from tracekit.trace.columns import numbers_of, texts_of
 from tracekit.trace.trace import Trace
 
 STEP = r"[rw]\((?: *-?\d{1,20} *,){3} *-?\d{1,20} *\)"
@@ -22,30 +21,31 @@ ABORTED = -1
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the file's history. O(n log n). Raises TracekitError like `Text` and `Accesses.trace`.
+    """Reads the file's history. O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`.
 
     The lines of different transactions may interleave, and a session's transactions are ordered by their first lines.
     Nothing says which aborted accesses belong together, so each becomes its own transaction.
     """
-    text = Text.of_lines(path, read_bytes(path), STEP, "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with whole numbers")
-    at = text.find(b"rw")
-    keys, values, sessions, txns = text.fields(b"rw(,)", 4)
-    session, number = column(sessions), integers(txns)
+    data, want = read_bytes(path), "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with whole numbers"
+    marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
-    names = _number_by_appearance(number.values) * len(at) + session.values
-    txn = _number_by_appearance(np.where(aborted, -1 - np.arange(len(at)), names))
-    order = order_by(txn)
+    sessions, session_of = factorize(session.values)
+    txn = np.where(aborted, np.arange(len(at)), _first_alike(combine_codes(session_of, number.values)))
+    order: Any = order_by(txn) if (txn[1:] < txn[:-1]).any() else slice(None)
+    at = at[order]
     steps = Accesses(
-        session.values[order], txn[order], text.has(b"w", at[order]), integers(keys).take(order),
-        integers(values).take(order), aborted[order], text.count(b"\n", at)[order] + 1,
-    )  # fmt: skip
-    trace = steps.trace_from_zero(path, "0", [f"s{name}" for name in texts_of(session)])
-    return [with_lines(trace, steps, "plume", text.data)]
+        session_of[order], txn[order], marks[at] == ord("w"), key.take(order), value.take(order), aborted[order], at + 1
+    )
+    names = [f"s{code if session.texts is None else session.text(code)}" for code in sessions.tolist()]
+    return [with_lines(steps.trace_from_zero(path, "0", names), steps, "plume", data)]
 
 
-def _number_by_appearance(numbers: Int64) -> Int64:
-    """Renumbers values from 0 in the order of their first appearance."""
-    return numbers_of(pa.array(numbers).dictionary_encode().indices).astype(np.int64)
+def _first_alike(numbers: Int64) -> Int64:
+    """For each number, the index at which it first occurs."""
+    order = order_by(numbers)
+    first = np.empty(len(numbers), np.int64)
+    first[order] = order[np.maximum.accumulate(np.where(np.diff(numbers[order], prepend=-1), np.arange(len(order)), 0))]
+    return first
 
 
 FORMAT = Format(

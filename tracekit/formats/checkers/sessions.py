@@ -15,11 +15,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Bytes, Int64, isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger, count_records
 from tracekit.formats.text import Clues, Rejects, all_lines, coded, constant, first_line
+from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
@@ -118,10 +119,7 @@ class Text:
         lines = all_lines(data)
         wrong = pc.index(pc.match_substring_regex(lines, rf"^\s*(?:{line})?\s*$"), False).as_py()
         if wrong >= 0:
-            raise TracekitError(
-                "TK245", "a line of the history is malformed", at=f"{path}, line {wrong + 1}",
-                found=first_line(lines[wrong].as_py()), want=want, help="correct the line, or copy the file again",
-            )  # fmt: skip
+            raise _malformed_line(path, data, wrong, want)
         return cls(data)
 
     def find(self, characters: bytes) -> Int64:
@@ -143,6 +141,30 @@ class Text:
         blanked = self.data.translate(bytes.maketrans(separators, b" " * len(separators))).strip()
         words = pc.ascii_split_whitespace(pa.array([blanked] if blanked else [], pa.large_string())).values
         return [words.take(np.arange(k, len(words), width)) for k in range(width)]
+
+
+def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Bytes, Int64, list[Column]]:
+    """Parses the text of Plume, which has `brackets`, or of AWDIT. Raises TracekitError like `Text.of_lines`.
+
+    Returns the first character of every line, the indexes of the lines with an access, and the numbers in those.
+    """
+    text = data if data.endswith(b"\n") else data + b"\n"
+    lines, width = text.count(b"\n"), 4 if brackets else 2
+    marks, numbers = np.empty(lines, np.uint8), np.empty((width, lines), np.int64)
+    parsed, fit = kernels("accesses", work=len(text)).parse_lines(text, brackets, marks, numbers)
+    if parsed < lines:
+        raise _malformed_line(path, data, parsed, want)
+    at = np.flatnonzero((marks == ord("r")) | (marks == ord("w")))
+    if not fit:
+        return marks, at, [*map(integers, Text(data).fields(b"rw(,)" if brackets else b"rw-=", width))]
+    return marks, at, [Column(field if len(at) == lines else field[at]) for field in numbers]
+
+
+def _malformed_line(path: Path, data: bytes, index: int, want: str) -> TracekitError:
+    return TracekitError(
+        "TK245", "a line of the history is malformed", at=f"{path}, line {index + 1}",
+        found=first_line(all_lines(data)[index].as_py()), want=want, help="correct the line, or copy the file again",
+    )  # fmt: skip
 
 
 def starts_with_match(pattern: str, head: bytes) -> bool:
