@@ -125,11 +125,15 @@ class ListColumn:
         """Returns which pairs of rows both have a list, and a different one. O(members)."""
         sizes = self.offsets[first + 1] - self.offsets[first]
         differ: Bool = sizes != self.offsets[second + 1] - self.offsets[second]
-        same = np.flatnonzero(~differ)
+        columns = [self.items] if isinstance(self.items, Column) else list(self.items.values())
+        same = np.flatnonzero(~differ & (sizes > 0))
+        for column in columns:  # Most lists differ in their first members.
+            unlike = column.differs(self.offsets[first[same]], self.offsets[second[same]])
+            differ[same[unlike]], same = True, same[~unlike]
         owner = np.repeat(same, sizes[same])
         place = np.arange(len(owner)) - np.repeat(np.cumsum(sizes[same]) - sizes[same], sizes[same])
         here, there = self.offsets[first[owner]] + place, self.offsets[second[owner]] + place
-        for column in [self.items] if isinstance(self.items, Column) else self.items.values():
+        for column in columns:
             one_lacks = column.present[here] != column.present[there]
             differ[owner[one_lacks | column.differs(here, there)]] = True
         return differ if self.valid is None else differ & self.valid[first] & self.valid[second]
