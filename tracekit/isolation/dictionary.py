@@ -21,6 +21,8 @@ NIL = -1
 
 SEARCHES = 8
 """This many strings are searched for one by one, before all are put into a table."""
+CONVERSIONS_PER_LOOKUP = 20
+"""Fetching one string from Arrow costs as much as converting this many at once."""
 
 
 class Dictionary:
@@ -31,7 +33,7 @@ class Dictionary:
 
     def __init__(self, recorded: pa.Array) -> None:
         self._recorded, self._added = recorded, list[str]()
-        self._codes, self._searches = {"null": NIL}, 0
+        self._codes, self._searches, self._lookups = {"null": NIL}, 0, 0
 
     def __len__(self) -> int:
         return len(self._recorded) + len(self._added)
@@ -45,7 +47,15 @@ class Dictionary:
         """The string for a code; ``null`` for `NIL`."""
         if code >= len(self._recorded):
             return self._added[code - len(self._recorded)]
+        self._lookups += 1
+        if code != NIL and self._lookups * CONVERSIONS_PER_LOOKUP > len(self._recorded):
+            return self._texts[code]
         return "null" if code == NIL else str(self._recorded[int(code)].as_py())
+
+    @cached_property
+    def _texts(self) -> list[str]:
+        texts: list[str] = self.recorded.to_pylist()
+        return texts
 
     def parsed(self, code: int) -> Any:
         """The string parsed as JSON, or the string itself if it is not JSON."""
@@ -59,7 +69,7 @@ class Dictionary:
         if text not in self._codes and self._searches <= SEARCHES:
             self._searches += 1
             if self._searches > SEARCHES:
-                self._codes = dict(zip(self.recorded.to_pylist(), range(len(self)), strict=False)) | self._codes
+                self._codes = dict(zip(self._texts, range(len(self)), strict=False)) | self._codes
             elif (code := self._search(text)) >= 0:
                 self._codes[text] = code
         if text not in self._codes:

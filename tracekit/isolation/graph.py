@@ -168,9 +168,11 @@ def likely_order(txns: Transactions) -> Int64:
     """The initial transaction, then the others by completion. Without times, sessions are interleaved evenly."""
     operations = txns.execution.operations
     if operations.real_time.column is None and (txns.start == BEGINNING).all():
-        sizes = np.bincount(operations.process)
-        turn = inverse_permutation(txns.by_session) - (np.cumsum(sizes) - sizes)[operations.process]
-        time = np.where(txns.ok, turn / sizes[operations.process], 1)
+        sizes, order = np.bincount(operations.process), txns.by_session
+        turn = np.arange(len(order)) - (np.cumsum(sizes) - sizes).repeat(sizes)
+        time = np.empty(len(order))
+        time[order] = turn / sizes.repeat(sizes)
+        time[~txns.ok] = 1
     else:
         time = txns.end
     return np.append(txns.initial, order_by(time))
@@ -178,16 +180,17 @@ def likely_order(txns: Transactions) -> Int64:
 
 def reads_from(txns: Transactions, reads: Reads) -> Edges:
     """An edge from each write to the reads that saw it."""
-    dependencies = edges(Kind.WR, reads.writer, reads.txn, reads.source, reads.at)
-    return dependencies[(reads.writer != NONE) & (reads.writer != txns.initial)]
+    rows = np.flatnonzero((reads.writer != NONE) & (reads.writer != txns.initial))
+    return edges(Kind.WR, reads.writer[rows], reads.txn[rows], reads.source[rows], reads.at[rows])
 
 
 def sessions(txns: Transactions) -> Edges:
     """An edge to each transaction from the last one that its client committed before it."""
     order = txns.by_session[txns.in_session[txns.by_session]]
     client = txns.execution.operations.process[order]
-    last = np.maximum.accumulate(np.where(txns.ok[order], np.arange(len(order)), NONE))[:-1]
-    return edges(Kind.SESSION, order[last], order[1:])[(last != NONE) & (client[last] == client[1:])]
+    last = np.maximum.accumulate(np.arange(1, len(order) + 1, dtype=np.int32) * txns.ok[order])[:-1] - 1
+    follows = (last != NONE) & (client[last] == client[1:])
+    return edges(Kind.SESSION, order[last[follows]], order[1:][follows])
 
 
 def without_implied(txns: Transactions, nodes: Nodes, dependencies: Edges) -> Ends:

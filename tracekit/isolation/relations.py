@@ -58,13 +58,13 @@ class Edges(Table):
 
 
 def edges(kind: Kind, tail: Any, head: Any, at: Any = NONE, to: Any = NONE, via: Any = NONE) -> Edges:
-    """Edges of one kind, from arrays or scalars. There can be millions, so the columns have 32 bits."""
+    """Edges of one kind, from arrays or scalars. There can be millions, so scalars are not repeated in memory."""
     columns: list[Ints] = [
         *(np.asarray(column, np.int32) for column in (at, to, via, tail, head)),
         np.asarray(kind, np.int8),
     ]
     size = np.broadcast(*columns).size
-    filled: Any = [column if column.shape == (size,) else np.full(size, column) for column in columns]
+    filled: Any = [column if column.shape == (size,) else np.broadcast_to(column, size) for column in columns]
     return Edges(*filled)
 
 

@@ -78,7 +78,9 @@ class Transactions:
             self.start = np.where(operations.doubtful, BEGINNING, operations.start)
         history = execution.derive(history_of)
         skew, choice = history.skew or 0, history.choice
-        self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
+        self.committed_by = self.end
+        if skew or not self.ok.all():
+            self.committed_by = np.where(self.ok, np.minimum(self.end, NEVER - skew) + skew, NEVER)
         offsets, items, present = _recorded(trace)
         listed = self._choose_rows(np.where(present, np.diff(offsets).astype(np.int32), -1))
         self._read_steps(items, offsets, np.flatnonzero(~listed))
@@ -98,7 +100,7 @@ class Transactions:
         completed = (reported >= 0) & (self.ok | (reported >= asked))
         listed: Bool = completed | (asked >= 0)
         self.answered = self.ok & (completed | ~listed)
-        self.row = np.where(completed | self.answered, operations.completion, operations.row)
+        self.row = np.where(completed | self.answered, operations.completion, operations.row).astype(np.int32)
         return listed
 
     def _read_steps(self, items: Mapping[str, Column], offsets: Int64, plain: Int64) -> None:
@@ -225,10 +227,10 @@ class Transactions:
         return [Statement(Why.ORDER_UNKNOWN, why)]
 
     @cached_property
-    def by_session(self) -> Int64:
+    def by_session(self) -> Ints:
         """All transactions, sorted by client and then by program order."""
         operations = self.execution.operations
-        return order_by(operations.process, self.execution.trace.seq[operations.row])
+        return order_by(operations.process, self.execution.trace.seq[operations.row]).astype(np.int32)
 
     def event(self, txn: int) -> str:
         """The name of a transaction, such as ``c2:17``."""
@@ -260,7 +262,7 @@ def _recorded(trace: Trace) -> tuple[Int64, Mapping[str, Column], Bool]:
     return np.zeros(len(trace) + 1, np.int64), {}, np.zeros(len(trace), np.bool_)
 
 
-def _members(offsets: Int64, rows: Int64) -> tuple[Ints, Ints]:
+def _members(offsets: Int64, rows: Ints) -> tuple[Ints, Ints]:
     """For each step of some rows, the index of its row among them and its own index."""
     begin = offsets[rows]
     sizes = offsets[rows + 1] - begin
@@ -279,7 +281,7 @@ def _unquote(keys: Column | None) -> Column | None:
     return replace(keys, texts=pa.array([text.encode("utf-8", "backslashreplace") for text in texts], pa.string()))
 
 
-def _numbers(column: Column | None, rows: Int64) -> Int64:
+def _numbers(column: Column | None, rows: Ints) -> Int64:
     if column is None or column.texts is not None or column.values.dtype.kind != "i":
         return np.full(len(rows), -1)
     return np.where(column.present[rows], column.values[rows], -1).astype(np.int64)

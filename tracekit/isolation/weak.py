@@ -71,7 +71,7 @@ def _guess_writers(versions: Versions, place: Int64, budget: Budget) -> Reads:
 
 def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Decision:
     txns, writes, nodes = versions.txns, versions.writes, Nodes(len(versions.txns) + 1)
-    reads, hint = reads.by("txn", "key"), likely_order(txns)
+    hint, reads = likely_order(txns), reads.by("txn", "key")
     seen = reads_from(txns, reads) + versions.lists.earlier_elements(reads)
     in_sessions = versions.levels != "elle" or level == "causal"
     given = [seen, sessions(txns)] if in_sessions else [seen]

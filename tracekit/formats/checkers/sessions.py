@@ -157,7 +157,7 @@ def parse_lines(path: Path, data: bytes, brackets: bool, want: str) -> tuple[Byt
     at = np.flatnonzero((marks == ord("r")) | (marks == ord("w")))
     if not fit:
         return marks, at, [*map(integers, Text(data).fields(b"rw(,)" if brackets else b"rw-=", width))]
-    return marks, at, [Column(field if len(at) == lines else field[at]) for field in numbers]
+    return marks, at, [Column(field.copy() if len(at) == lines else field[at]) for field in numbers]
 
 
 def _malformed_line(path: Path, data: bytes, index: int, want: str) -> TracekitError:
