@@ -10,10 +10,15 @@ import pytest
 
 from benchmarks.transactions import Workload
 from tracekit import analyze
-from tracekit.execution import Budget
-from tracekit.isolation import graph, weak
+from tracekit.consistency import digraph
+from tracekit.consistency.causal import past
+from tracekit.execution import Budget, Execution
+from tracekit.inputs.reading import read_trace
+from tracekit.isolation import graph, strong, weak
 from tracekit.isolation.graph import Graph, Nodes
+from tracekit.isolation.levels import LEVELS
 from tracekit.isolation.relations import NONE, Kind, edges
+from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import Kernels, kernels
 
 
@@ -25,6 +30,7 @@ def compiled(name: str, work: int) -> Kernels:
 def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     if seed % 2:
         monkeypatch.setattr(graph, "kernels", compiled)
+        monkeypatch.setattr(digraph, "kernels", compiled)
     random, n = np.random.default_rng(seed), 150  # more than one sweep has bits for
     pairs, asked = (np.array([random.choice(n, 2, replace=False) for _ in range(size)]) for size in (250, 600))
 
@@ -42,6 +48,18 @@ def test_paths_and_cycles(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     assert closing.tolist() == [nx.has_path(theirs, head, tail) for tail, head in asked]
 
 
+@pytest.mark.parametrize("level", ["strong-session-serializable", "strong-session-snapshot"])
+def test_the_skeleton_has_the_same_paths(level: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(strong, "MIN_SHORTENED", 0)
+    Workload(120, steps=4, keys=30, snapshots=True)(tmp_path / "h.parquet")
+    versions = Versions(Execution(read_trace(tmp_path / "h.parquet")))
+    whole = strong.dependencies(versions, versions.reads, LEVELS[level], Budget(60))
+    first, head = whole.forward
+    skeleton = nx.DiGraph(zip(np.arange(len(whole.nodes)).repeat(np.diff(first)).tolist(), head.tolist(), strict=True))
+    assert len(head) < len(whole.tail)
+    assert all(nx.has_path(skeleton, *edge) for edge in zip(whole.tail.tolist(), whole.head.tolist(), strict=True))
+
+
 def test_compiled_sweeps_find_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def found() -> list[object]:
         result = analyze(tmp_path / "h.parquet", checks=["isolation.read-*", "isolation.causal"])
@@ -51,4 +69,5 @@ def test_compiled_sweeps_find_the_same(tmp_path: Path, monkeypatch: pytest.Monke
     Workload(200, steps=4, keys=30, snapshots=True, lag=5000)(tmp_path / "h.parquet")
     interpreted = found()
     monkeypatch.setattr(weak, "kernels", compiled)
+    monkeypatch.setattr(past, "kernels", compiled)
     assert found() == interpreted

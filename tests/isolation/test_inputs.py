@@ -15,7 +15,7 @@ from tests.consistency.histories import vacuous
 from tests.examples import recording
 from tests.isolation.test_examples import WRITE_SKEW, history, judged
 from tracekit import Recorder, analyze
-from tracekit.isolation import scans
+from tracekit.isolation import rewriting
 from tracekit.results import Verdict
 
 ANY = "rw-register:initial=any"
@@ -74,8 +74,17 @@ def test_a_scan_must_find_rows_that_nobody_changes() -> None:
 
 
 def test_too_many_scans_are_set_aside(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(scans, "MAX_READS", 20)
+    monkeypatch.setattr(rewriting, "MAX_READS", 20)
     assert "beyond the limit" in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
+
+
+def test_scans_are_expanded_within_the_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    text = "a: w x 1" + '; b: scan null ["x"]' * 30
+    assert judged(text, "serializable").verdict is Verdict.HOLDS
+    monkeypatch.setattr(rewriting, "MIN_READS", 0)
+    monkeypatch.setattr(rewriting, "STEPS_PER_READ", 10**8)
+    result = judged(text, "serializable")
+    assert result.verdict is Verdict.UNKNOWN and "a larger --budget" in result.reasons[0]
 
 
 @pytest.mark.parametrize(("events", "verdict"), [

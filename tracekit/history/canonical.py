@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence, Set
 from datetime import date
 from decimal import Decimal
 from enum import Enum
+from functools import reduce
 from typing import Any
 from uuid import UUID
 
@@ -17,8 +18,15 @@ import pyarrow as pa
 
 from tracekit.trace.columns import Column, matching
 
-PLAIN = r'^("[\w .:/+-]*"|(0|-?[1-9]\d*)|true|false|null|\[((0|-?[1-9]\d*)(,(0|-?[1-9]\d*))*)?\])$'
-"""Matches strings that are obviously canonical: strings without escapes, integers, and lists of integers."""
+PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
+"""Matches strings that are canonical, if they are JSON at all: lists of integers and of strings without escapes."""
+
+_ATOM = r'0|-?[1-9]\d{0,30}|true|false|null|"[^",\\\x00-\x1f]*"'
+SPACED = reduce(lambda inner, _: rf"{_ATOM}|\[(?:(?:{inner})(?:, ?(?:{inner}))*)?\]", range(3), _ATOM)
+"""Matches lists that are canonical but for a space after commas, which is how most libraries write them."""
+
+MANY = 300
+"""Up to this many strings are faster to parse than to match against `SPACED`."""
 
 EXACT = 2**53
 """Below this, a float with an integer value represents exactly one integer."""
@@ -32,7 +40,11 @@ def canonical(column: Column) -> Column:
     if not len(odd):
         return column
     texts = column.texts.to_pylist()
-    written = {int(code): _rewrite(texts[code]) for code in odd}
+    spaced = matching(column.texts.take(odd), f"^(?:{SPACED})$") if len(odd) > MANY else np.zeros(len(odd), np.bool_)
+    written = {
+        code: texts[code].replace(", ", ",") if is_spaced else _rewrite(texts[code])
+        for code, is_spaced in zip(odd.tolist(), spaced.tolist(), strict=True)
+    }
     if all(texts[code] == text for code, text in written.items()):
         return column
     codes = {text: code for code, text in enumerate(texts) if code not in written}
@@ -46,6 +58,8 @@ def canonical(column: Column) -> Column:
 
 def json_text(value: Any) -> str:
     """Returns the canonical JSON of a value: no spaces, sorted keys, and 1.0 written as 1."""
+    if type(value) is int:
+        return str(value)
     text = _ENCODER.encode(value)
     return _ENCODER.encode(_with_integers(value)) if ".0" in text or "e+" in text else text
 
@@ -92,7 +106,7 @@ def plain(value: Any) -> Any:
 
 def _rewrite(text: str) -> str:
     try:
-        again = json_text(json.loads(text, parse_float=_number))
+        again = json_text(_DECODER.decode(text))
         again.encode()  # This raises an error for a lone surrogate.
     except (ValueError, RecursionError):
         return text
@@ -102,3 +116,6 @@ def _rewrite(text: str) -> str:
 def _number(text: str) -> int | float:
     number = float(text)
     return int(number) if number.is_integer() and abs(number) < EXACT else number
+
+
+_DECODER = json.JSONDecoder(parse_float=_number)

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.arrays import Bool, factorize
 from tracekit.history.canonical import canonical, json_text
 from tracekit.isolation.tables import Ints
 from tracekit.trace.columns import Column, numbers_of
@@ -102,7 +102,7 @@ def _finite(text: str) -> float:
 _DECODER = json.JSONDecoder(parse_constant=str, parse_float=_finite)
 
 
-def encode(*parts: tuple[Column | None, Int64], json: bool = False) -> tuple[Ints, Dictionary]:
+def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints, Dictionary]:
     """Encodes rows of several columns with one dictionary. json: whether to canonicalize the strings as JSON."""
     taken = [column.take(rows) if column is not None and len(rows) else None for column, rows in parts]
     given = [column for column in taken if column is not None]

@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable, immutable_value
@@ -170,7 +171,7 @@ def likely_order(txns: Transactions) -> Int64:
     if operations.real_time.column is None and (txns.start == BEGINNING).all():
         sizes, order = np.bincount(operations.process), txns.by_session
         turn = np.arange(len(order)) - (np.cumsum(sizes) - sizes).repeat(sizes)
-        time = np.empty(len(order))
+        time: NDArray[Any] = np.empty(len(order))
         time[order] = turn / sizes.repeat(sizes)
         time[~txns.ok] = 1
     else:

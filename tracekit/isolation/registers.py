@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import chain
+from typing import TypeVar
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, isin
 from tracekit.isolation.relations import (
     NONE,
     Anomalies,
@@ -22,6 +23,8 @@ from tracekit.isolation.relations import (
 )
 from tracekit.isolation.transactions import F, MicroOps, Transactions
 
+Readers = TypeVar("Readers", MicroOps, Reads)
+
 
 def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[tuple[int, int], list[int]]) -> Inferred:
     """Infers which write each read saw. O(n log n).
@@ -33,7 +36,7 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     writes, reads, own = steps[write_rows], steps[read_rows], own_last(steps, written)[read_rows]
     lasts = final(writes) & ~txns.failed[writes.txn]
     lasting, n = writes[lasts], len(reads)
-    which, wanted = _alternatives(reads, one_of)
+    which, wanted = alternatives(reads, one_of)
     agrees = np.zeros(n, np.bool_)
     agrees[which[wanted.value == steps.value[own][which]]] = True
     # A transaction's own later write cannot be the source, even if it has the right value.
@@ -57,12 +60,14 @@ def infer(txns: Transactions, steps: MicroOps, initial: Int64, one_of: Mapping[t
     return Inferred(resolved[external & ~unexplained], anomalies=anomalies)
 
 
-def _alternatives(reads: MicroOps, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, MicroOps]:
+def alternatives(reads: Readers, one_of: Mapping[tuple[int, int], list[int]]) -> tuple[Int64, Readers]:
     """Every pair of a read and a value that would explain it: the read's index, and the read with that value."""
     if not one_of:
         return np.arange(len(reads)), reads
-    more = [one_of.get(name, ())[1:] for name in zip(reads.at.tolist(), reads.key.tolist(), strict=True)]
-    which = np.append(np.arange(len(reads)), np.arange(len(more)).repeat([*map(len, more)]))
+    scanning = np.flatnonzero(isin(reads.at, [at for at, _ in one_of]))
+    names = zip(reads.at[scanning].tolist(), reads.key[scanning].tolist(), strict=True)
+    more = [one_of.get(name, ())[1:] for name in names]
+    which = np.append(np.arange(len(reads)), scanning.repeat(np.fromiter(map(len, more), np.int64)))
     return which, replace(reads[which], value=np.append(reads.value, np.fromiter(chain.from_iterable(more), np.int32)))
 
 

@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, inverse_permutation, order_by
 from tracekit.consistency.digraph import adjacency, narrow
 from tracekit.execution import Budget
+from tracekit.isolation import registers
 from tracekit.isolation.choices import Choices
 from tracekit.isolation.counters import sums
 from tracekit.isolation.graph import SETUP_STEPS, Nodes
@@ -35,6 +36,7 @@ class Replay:
         first_write, self._write_row = adjacency(nodes.txns, writes.txn, np.arange(len(writes)))
         table = np.stack([self._reads.key[self._read_row], self._reads.writer[self._read_row]], axis=1)
         self._steps = first_read, narrow(table), first_write, narrow(writes.key[self._write_row])
+        self._alternatives = registers.alternatives(self._ambiguous, versions.one_of)
         self._write_index = inverse_permutation(self._write_row)
 
     def objections(self, order: Int64) -> Choices:
@@ -50,7 +52,8 @@ class Replay:
         budget.take(len(self._ambiguous) + len(versions.writes))
         place = inverse_permutation(order)
         store, counters = (_Store(some, self.nodes, place) for some in (versions.writes, versions.counters.changes))
-        for part in chain(_unexplained(versions, store, self._ambiguous), _miscounted(versions, counters)):
+        unexplained = _unexplained(versions, store, self._ambiguous, self._alternatives)
+        for part in chain(unexplained, _miscounted(versions, counters)):
             parts.append(part)
             size += len(part.edges) + 100
             budget.take(SETUP_STEPS + len(part.edges))
@@ -107,15 +110,18 @@ def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choic
     yield Choices.either(reads.at[written], after[written], before[written])
 
 
-def _unexplained(versions: Versions, store: _Store, reads: Reads) -> Iterator[Choices]:
+def _unexplained(
+    versions: Versions, store: _Store, reads: Reads, alternatives: tuple[Int64, Reads]
+) -> Iterator[Choices]:
     """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between the two."""
     last = store.visible(reads)
     value = np.where(last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last))
-    for row in np.flatnonzero(value != reads.value).tolist():
-        if value[row] in versions.one_of.get((reads.at[row], reads.key[row]), ()):
-            continue
+    which, allowed = alternatives
+    wrong_reads = np.ones(len(reads), np.bool_)
+    wrong_reads[which[value[which] == allowed.value]] = False
+    for row in np.flatnonzero(wrong_reads).tolist():
         read = reads[[row]]
-        sources, _ = versions.sources(read)
+        sources = versions.sources(read)
         options, option = between(Kind.WR, sources, read), np.arange(len(sources))
         if last[row] != NONE:
             wrong = store.writes[last[[row]]]

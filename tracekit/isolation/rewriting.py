@@ -15,19 +15,31 @@ from itertools import chain
 import numpy as np
 
 from tracekit.base.arrays import Bool, isin
+from tracekit.base.statements import Why
+from tracekit.execution import STEPS_PER_SECOND
 from tracekit.history.canonical import json_text
 from tracekit.isolation.dictionary import NIL
 from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 MAX_READS = 5_000_000
 """The most reads into which scans or reads of sets may be expanded."""
+STEPS_PER_READ = 100
+"""The budget steps that one such read takes."""
+MIN_READS = 10_000
+"""This many are expanded with any budget."""
 
 MicroOp = tuple[int, int, int]
 """A micro-operation as (f, key, value)."""
 
 
 class TooManyReadsError(Exception):
-    """More than `MAX_READS` reads would be needed."""
+    """More reads would be needed than `most_reads` allows."""
+
+
+def most_reads(txns: Transactions) -> int:
+    """The number of reads into which the budget allows scans or reads of sets to be expanded."""
+    affordable = txns.execution.options.budget_s * STEPS_PER_SECOND / STEPS_PER_READ
+    return int(min(max(affordable, MIN_READS), MAX_READS))
 
 
 def rewrite(txns: Transactions) -> MicroOps:
@@ -51,16 +63,20 @@ def expand_steps(
     txns: Transactions, steps: MicroOps, chosen: Bool, expand: Callable[..., Iterable[MicroOp]]
 ) -> MicroOps:
     """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step is malformed."""
-    old, made, malformed = steps[chosen], array("q"), []
-    sizes = np.zeros(len(old), np.int64)
+    old, made, malformed, looking = steps[chosen], array("i"), [], (F.READ, F.SCAN)
+    sizes, most = np.zeros(len(old), np.int64), most_reads(txns)
     for row, (at, txn, f, key, value) in enumerate(zip(*(c.tolist() for c in old.columns.values()), strict=True)):
-        looks = f in (F.READ, F.SCAN)
+        looks = f in looking
         try:
-            if looks and len(made) > 3 * MAX_READS:
+            if looks and len(made) > 3 * most:
                 raise TooManyReadsError
             new = list(expand(at, f, key, value))
         except TooManyReadsError:
-            txns.skip(old.txn[row:], f"whose scans or reads of sets lie beyond the limit of {MAX_READS:,} comparisons")
+            why = f"whose scans or reads of sets lie beyond the limit of {most:,} comparisons"
+            if most < MAX_READS:
+                txns.skip(old.txn[row:], f"{why}, which a larger --budget raises", Why.BUDGET)
+            else:
+                txns.skip(old.txn[row:], why)
             break
         except (TypeError, ValueError):
             new = [] if looks else [(F.UNKNOWN, key, value)]
@@ -85,7 +101,7 @@ def _members(txns: Transactions, value: int) -> list[str]:
     members = [] if value == NIL else txns.values.parsed(value)
     if not isinstance(members, list):
         raise TypeError("no list")
-    return [str(member) if type(member) is int else json_text(member) for member in members]
+    return [*map(json_text, members)]
 
 
 def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.statements import Why
 from tracekit.history.canonical import json_text
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.isolation.dictionary import NIL
-from tracekit.isolation.rewriting import MAX_READS, MicroOp, TooManyReadsError, expand_steps
+from tracekit.isolation.rewriting import MicroOp, TooManyReadsError, expand_steps, most_reads
 from tracekit.isolation.transactions import F, MicroOps, Transactions
 
 
@@ -61,24 +60,25 @@ class Scans:
         self.not_returned: set[tuple[int, int]] = set()
         if not (steps.f == F.SCAN).any():
             return
-        self._work, self._preloaded = 0, list[int]()
+        self._work_left, self._preloaded = most_reads(txns), list[int]()
         self._parsed, self._split = cache(txns.values.parsed), cache(self._split_values)
+        self._since = cache(self._values_since)
+        self._key_text, self._parsed_key = cache(txns.keys.text), cache(txns.keys.parsed)
         self._index(steps[steps.f != F.SCAN] + returned)
         self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._reads)
         why = "with a scan that found a key which nobody had written; record the values that scans find, or say"
         txns.skip(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
 
     def _index(self, steps: MicroOps) -> None:
-        """Sorts the keys, and notes each key's values with the earliest time at which it can have each."""
+        """Sorts the keys, and the writes by key."""
         txns, writes = self.txns, steps[steps.f == F.WRITE]
-        self._since: dict[int, dict[int, int]] = defaultdict(dict)
-        for key, value, start in np.stack([writes.key, writes.value, txns.start[writes.txn]], axis=1).tolist():
-            self._since[key][value] = min(start, self._since[key].get(value, NEVER))
+        self._writes = writes.by("key")
+        self._first_write = np.searchsorted(self._writes.key, np.arange(len(txns.keys) + 1))
         recorded = txns.steps[steps.at]
         element = (recorded.key != steps.key) & (recorded.f != F.SCAN)
         key = np.where(element, recorded.key, steps.key)
-        self._no_registers = set(key[element | ~isin(steps.f, (F.READ, F.WRITE))].tolist())
-        keys = set(key.tolist())
+        self._no_registers = set(unique(key[element | ~isin(steps.f, (F.READ, F.WRITE))]).tolist())
+        keys = unique(key).tolist()
         self._by_text = sorted((txns.keys.text(key), key) for key in keys)
         self._by_number = sorted((n, key) for key in keys if isinstance(n := txns.keys.parsed(key), int | float))
 
@@ -96,7 +96,7 @@ class Scans:
                     continue
                 values = others
                 self.not_returned.add((at, key))
-            elif not _between(txns.keys.text(key) if textual else txns.keys.parsed(key), first, last):
+            elif not _between(self._key_text(key) if textual else self._parsed_key(key), first, last):
                 values = []
             elif (value := returned[key]) is not None:
                 values = [value] if self._matches(value, low, high) else []
@@ -124,17 +124,24 @@ class Scans:
             raise TypeError("only registers are scanned")
         if key >= len(self._initial):  # `returned_rows` stopped before it reached this key.
             raise TooManyReadsError
-        self._spend(len(self._since[key]) + 10)
-        since = self._since[key] | {int(self._initial[key]): BEGINNING}
+        self._spend(len(self._since(key)) + 10)
+        since = self._since(key) | {int(self._initial[key]): BEGINNING}
         matching = [value for value in since if self._matches(value, low, high)]
         return matching, sorted(since.keys() - matching), min((since[value] for value in matching), default=NEVER)
+
+    def _values_since(self, key: int) -> dict[int, int]:
+        """The values that are written to a key, each with the earliest time at which the key can have it."""
+        writes, since = self._writes[slice(*self._first_write[key : key + 2])], dict[int, int]()
+        for value, start in zip(writes.value.tolist(), self.txns.start[writes.txn].tolist(), strict=True):
+            since[value] = min(start, since.get(value, NEVER))
+        return since
 
     def _matches(self, value: int, low: Any, high: Any) -> bool:
         return value != NIL and _between(self._parsed(value), low, high)
 
     def _spend(self, work: int) -> None:
-        self._work += work
-        if self._work > MAX_READS:
+        self._work_left -= work
+        if self._work_left < 0:
             raise TooManyReadsError
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import inverse_permutation, unique
+from tracekit.base.arrays import inverse_permutation, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.consistency.caveats import UNWRITTEN
 from tracekit.consistency.doubts import NEW_VALUES, doubts_of, only
@@ -19,6 +19,7 @@ from tracekit.isolation import cycles, explanation, strong, weak
 from tracekit.isolation.graph import Decision, Graph, Nodes, likely_order
 from tracekit.isolation.levels import LEVELS, Level
 from tracekit.isolation.relations import NONE, Anomalies, Reads
+from tracekit.isolation.tables import paired
 from tracekit.isolation.versions import Versions, lost_updates, non_repeatable_reads
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.guesses import Guess
@@ -88,9 +89,9 @@ def _constrained_reads(versions: Versions, level: Level) -> Reads:
     reads = versions.reads
     if not level.phantoms or not versions.not_returned:
         return reads
-    return reads[
-        np.array([read not in versions.not_returned for read in zip(reads.at, reads.key, strict=True)], np.bool_)
-    ]
+    at, key = np.array([*versions.not_returned]).T
+    keys = len(versions.txns.keys)
+    return reads[~isin(paired(reads.at, reads.key, keys), paired(at, key, keys))]
 
 
 def _anomalies(versions: Versions, reads: Reads, level: Level) -> dict[str, Anomalies]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.caveats import UNWRITTEN
 from tracekit.consistency.history import history_of
@@ -23,6 +24,7 @@ from tracekit.isolation.rewriting import rewrite, without_unknown
 from tracekit.isolation.scans import Scans, returned_rows
 from tracekit.isolation.tables import paired
 from tracekit.isolation.transactions import F, MicroOps, Transactions
+from tracekit.rules.facts import expand_ranges
 
 
 class Versions:
@@ -124,8 +126,15 @@ class Versions:
         """Shape (n + 1,): the transactions that say they committed, or that a committed transaction read from."""
         committed = np.append(self.txns.ok, True)
         committed[self.lists.order.txn] = True
-        while len(reads := reads[~committed[reads.writer]]) and committed[reads.txn].any():
-            committed[reads.writer[committed[reads.txn]]] = True
+        reads = reads[~committed[reads.writer]]
+        writers = defaultdict(list)
+        for reader, writer in zip(reads.txn.tolist(), reads.writer.tolist(), strict=True):
+            writers[reader].append(writer)
+        readers = unique(reads.txn[committed[reads.txn]]).tolist()
+        while readers:
+            for writer in writers.pop(readers.pop(), ()):
+                committed[writer] = True
+                readers.append(writer)
         return committed
 
     def _order_by_numbers(self) -> Edges:
@@ -165,12 +174,21 @@ class Versions:
         """The key and transaction of each write as one ascending number, and a last one that matches nothing."""
         return np.append(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
-    def sources(self, read: Reads) -> tuple[MicroOps, bool]:
-        """The other transactions' writes that would explain one read, and whether the initial value would."""
+    def sources(self, read: Reads) -> MicroOps:
+        """The other transactions' writes that would explain one read."""
         at, key = int(read.at[0]), int(read.key[0])
         values = self.one_of.get((at, key), read.value)
-        writes = self.writes[slice(*np.searchsorted(self.writes.key, np.array([key, key + 1], self.writes.key.dtype)))]
-        return writes[isin(writes.value, values) & (writes.txn != read.txn)], self.initial.values[key] in values
+        codes, order = self._by_value
+        wanted = unique(paired(np.full(len(values), key), np.asarray(values), len(self.txns.values) + 1))
+        rows = order[expand_ranges(np.searchsorted(codes, wanted), np.searchsorted(codes, wanted, "right"))[1]]
+        return self.writes[np.sort(rows[self.writes.txn[rows] != read.txn])]
+
+    @cached_property
+    def _by_value(self) -> tuple[Int64, Int64]:
+        """The `pairs` of the writes in ascending order, and their rows."""
+        codes = self.txns.pairs(self.writes)
+        order = order_by(codes)
+        return codes[order], order
 
 
 def lost_updates(versions: Versions, reads: Reads) -> Anomalies:

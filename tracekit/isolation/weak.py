@@ -20,14 +20,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by
+from tracekit.base.arrays import Int64, factorize, inverse_permutation, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.consistency.causal.past import CausalPast
 from tracekit.consistency.digraph import adjacency, narrow
 from tracekit.execution import Budget
 from tracekit.isolation.graph import SETUP_STEPS, Decision, Graph, Nodes, likely_order, reads_from, sessions
-from tracekit.isolation.relations import NONE, Edges, Kind, Reads, edges
+from tracekit.isolation.registers import alternatives
+from tracekit.isolation.relations import NONE, Edges, Kind, Reads, at_or, edges
 from tracekit.isolation.tables import paired
 from tracekit.isolation.versions import Versions
 from tracekit.kernels.engine import kernels
@@ -48,25 +49,38 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
     if decision.order is None or decision.reason or not len(ambiguous):
         return decision
     if not len(versions.counters.reads):
-        guessed = _guess_writers(versions, inverse_permutation(decision.order), budget)
+        guessed = _guess_writers(versions, inverse_permutation(decision.order))
+        budget.take(SETUP_STEPS + 2 * (len(ambiguous) + len(versions.writes)))
         if budget.left > 0 and (tried := _decide(versions, guessed, level, budget)).order is not None:
             return tried
     why = f"it is open which writes {count(len(ambiguous), 'read')} saw (first: {txns.event(ambiguous.min())})"
     return replace(decision, reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"))
 
 
-def _guess_writers(versions: Versions, place: Int64, budget: Budget) -> Reads:
+def _guess_writers(versions: Versions, place: Int64) -> Reads:
     """Gives each ambiguous read the last matching write before it, else the initial value, else the next write."""
-    reads = replace(versions.reads, writer=versions.reads.writer.copy())
-    for read in np.flatnonzero(reads.writer == NONE).tolist():
-        writes, initial = versions.sources(reads[[read]])
-        writers = np.append(writes.txn, versions.txns.initial) if initial else writes.txn
-        lead = place[reads.txn[read]] - place[writers]
-        reads.writer[read] = writers[np.argmin(np.where(lead > 0, lead, len(place) - lead))]
-        budget.take(SETUP_STEPS // 2 + len(writers))
-        if budget.left <= 0:
-            break
-    return reads
+    txns, reads, writes = versions.txns, versions.reads, versions.writes
+    ambiguous = np.flatnonzero(reads.writer == NONE)
+    which, wanted = alternatives(reads[ambiguous], versions.one_of)
+    names = factorize(np.append(txns.pairs(writes), paired(wanted.key, wanted.value, len(txns.values) + 1)))[1]
+    written, read = np.split(paired(names, place[np.append(writes.txn, wanted.txn)], len(place)), [len(writes)])
+    order = order_by(written)
+    # The candidates are the nearest write on either side, which skips the reader's own, and the initial state.
+    before, after = np.searchsorted(written[order], read) - 1, np.searchsorted(written[order], read, "right")
+    nearest = np.append(order, NONE)[np.stack([before, after])]
+    writer = np.vstack([at_or(writes.txn, nearest), np.full(len(which), txns.initial)])
+    fits = np.vstack(
+        [
+            at_or(names[: len(writes)], nearest) == names[len(writes) :],
+            wanted.value == versions.initial.values[wanted.key],
+        ]
+    )
+    lead = (place[wanted.txn] - place[writer])[fits]
+    which, writer = np.broadcast_to(which, fits.shape)[fits], writer[fits]
+    worst_first = order_by(np.where(lead > 0, -lead, lead - len(place)))
+    guessed = reads.writer.copy()
+    guessed[ambiguous[which[worst_first]]] = writer[worst_first]
+    return replace(reads, writer=guessed)
 
 
 def _decide(versions: Versions, reads: Reads, level: str, budget: Budget) -> Decision:
