@@ -40,6 +40,11 @@ def test_every_format_holds_the_same_violation(format, tmp_path):
     assert analyze(trace, check="consistency.linearizable").exit_code == 1
 
 
+@pytest.mark.parametrize(("name", "exit_code"), [("register-1.pairs", 0), ("register-1000-broken.pairs", 1)])
+def test_a_log_with_pairs_needs_no_mapping(name, exit_code, tmp_path):
+    assert analyze(read_trace(small(name, tmp_path, 30_000 if exit_code else 200), "infer")).exit_code == exit_code
+
+
 @pytest.mark.parametrize(("name", "asked"), [
     ("queue.fastlin", {"check": "consistency.linearizable"}), ("stack.fastlin", {"check": "consistency.linearizable"}),
     ("snapshot-10k.bincode", {"expect": "strong-session-snapshot"}),
