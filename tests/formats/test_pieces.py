@@ -153,6 +153,14 @@ def test_a_stray_quotation_mark_does_not_shift_the_lines_below_it() -> None:
     assert [entry.place for entry in trace.set_aside.first] == ["odd:4"]
 
 
+def test_keys_are_named_by_the_whole_history() -> None:
+    line = "{:type :invoke, :process 0, :f :write, %s 1}\n"
+    others = "".join(line % f":key-{number}" for number in range(70))
+    path = file_of((line % ":value" * 20 + line % '"value"' * 40 + line % ":value" + others).encode())
+    whole = outcome(history.read, path)
+    assert outcome(history.read, path, 500) == whole and whole["value"].count("1") == 21
+
+
 def test_a_discarded_list_is_not_cut() -> None:
     line = "{:type :invoke, :process 0, :f :read, :value nil}\n"
     path = file_of(f"{line * 20}#_[\n{line * 50}]\n{line}".encode())

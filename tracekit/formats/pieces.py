@@ -81,7 +81,6 @@ class Text:
         self._sizes: list[int] = []
         self._first_lines: list[int] = []
         self._kept: dict[int, Piece] = {}
-        self._latest: Piece | None = None
         self._taken = np.empty(0, np.int64), pa.array([], pa.large_string())
 
     def pieces(self, cut: Callable[[bytes], int] = after_last_line) -> Iterator[Piece]:
@@ -161,12 +160,6 @@ class Text:
         if len(self._sizes) > 1:
             pa.system_memory_pool().release_unused()
 
-    def piece(self, number: int) -> Piece:
-        """Returns one piece a second time."""
-        if self._latest is None or self._latest.number != number:
-            (self._latest,) = self.again([number])
-        return self._latest
-
     def whole(self) -> bytes:
         """Returns all pieces at once."""
         return b"".join([piece.data for piece in self.again(range(len(self._sizes)))])
@@ -176,8 +169,9 @@ class Text:
         known, texts = self._taken
         if len(new := unique(places[~isin(places, known)])):
             owners = np.searchsorted(self._first_lines, new + 1, "right") - 1
-            pieces = self.again(unique(owners).tolist())
-            found = [piece.texts().take(new[owners == piece.number] + 1 - piece.line) for piece in pieces]
+            groups = np.split(new, np.flatnonzero(np.diff(owners)) + 1)
+            pieces = zip(self.again(unique(owners).tolist()), groups, strict=True)
+            found = [piece.texts().take(group + 1 - piece.line) for piece, group in pieces]
             order = np.argsort(known := np.append(known, new), kind="stable")
             self._taken = known, texts = known[order], pa.concat_arrays([texts, *found]).take(order)
         return texts.take(np.searchsorted(known, places))

@@ -32,7 +32,7 @@ from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import SetAsides, Trace
 
 NAME = "jepsen-edn"
 EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3}"
@@ -71,7 +71,12 @@ class _Rows:
         chosen[rows] = True
         skipped = np.flatnonzero(chosen & self.usable)
         self.usable[skipped] = False
-        self.rejects.add_many(self.lines[skipped].tolist(), reason, lambda k: self.maps.text(int(skipped[k])))
+        first = self.maps.texts(skipped[: SetAsides.KEPT])  # The examples are usually among these.
+
+        def text(k: int) -> str:
+            return first[k] if k < len(first) else self.maps.texts(skipped[k : k + 1])[0]
+
+        self.rejects.add_many(self.lines[skipped].tolist(), reason, text)
 
 
 def read(path: Path) -> list[Trace]:
@@ -183,9 +188,10 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
         numbers = np.arange(len(unnamed))
     elif len(twice := np.flatnonzero(invoke[1:] == invoke[:-1])):
         row = int(unnamed[twice[0] + 1])
+        (text,) = rows.maps.texts(np.array([row]))
         raise TracekitError(
             "TK201", "the operations of this Jepsen history overlap, and have no :process",
-            at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}", found=shorten(rows.maps.text(row)),
+            at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}", found=shorten(text),
             help="add the client to each map, as in :process 0; it says which response belongs to which call",
         )  # fmt: skip
     else:

@@ -135,13 +135,17 @@ class Maps:
         """Returns the byte range of each map in the whole text, shape (n, 2)."""
         return _shifted([(offset, spans) for _, offset, spans in self._spans])
 
-    def text(self, row: int) -> str:
-        """Returns the source text of one map."""
+    def texts(self, rows: Int64) -> list[str]:
+        """Returns the source text of some maps, in one pass over the file. rows: ascending."""
+        wanted: dict[int, list[list[int]]] = {}
         for number, _, spans in self._spans:
-            if row < len(spans):
-                return self.whole_text.piece(number).data[slice(*spans[row])].decode("utf-8", "replace")
-            row -= len(spans)
-        raise IndexError(row)
+            own, rows = rows[rows < len(spans)], rows[rows >= len(spans)] - len(spans)
+            if len(own):
+                wanted.setdefault(number, []).extend(spans[own].tolist())
+        pieces = self.whole_text.again(wanted)
+        return [
+            piece.data[slice(*span)].decode("utf-8", "replace") for piece in pieces for span in wanted[piece.number]
+        ]
 
 
 def _shifted(parts: Sequence[tuple[int, NDArray[Any]]]) -> Int64:
@@ -189,7 +193,16 @@ def scan(text: Text, *, as_json: bool | None = None) -> Maps:
             text.keep(scanned.piece)
         return scanned
 
-    return Maps(text, parallel_stream(scan_piece, chain([first], pieces)), source)
+    def in_order() -> Iterator[_Scanned]:
+        """A piece names its keys by itself. If an earlier one has another spelling of a key, it is scanned again."""
+        keys: list[str] = []
+        for scanned in parallel_stream(scan_piece, chain([first], pieces)):
+            keys = list(dict.fromkeys([*keys, *scanned.keys]))
+            agrees = _names(scanned.keys).items() <= _names(keys).items()
+            yield scanned if agrees else _scan_lines(scanned.piece, source(scanned.piece.data), keys)
+            del keys[MAX_KEYS:]
+
+    return Maps(text, in_order(), source)
 
 
 def _source(data: bytes | bytearray, as_json: bool, kernel: Kernels) -> Source:
@@ -224,16 +237,17 @@ def _scan_piece(piece: Piece, source: Callable[[bytes], Source]) -> _Scanned:
     return scanned
 
 
-def _scan_lines(piece: Piece, source: Source) -> _Scanned:
+def _scan_lines(piece: Piece, source: Source, earlier: Sequence[str] = ()) -> _Scanned:
     """Scans one map per line. If some map does not end on its line, tries across lines and keeps the better result."""
-    scanned = _scan(piece, source, one_line=True)
+    scanned = _scan(piece, source, earlier, one_line=True)
     if any((batch.status > NO_MAP).any() for batch in scanned.batches):
-        across = _scan(piece, source, one_line=False)
+        across = _scan(piece, source, earlier, one_line=False)
         scanned = across if across.count(GOOD, UNUSUAL) > scanned.count(GOOD, UNUSUAL) else scanned
     return scanned
 
 
-def _scan(piece: Piece, source: Source, one_line: bool) -> _Scanned:
+def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) -> _Scanned:
+    """earlier: the keys that are named before those of this piece."""
     data, ends, stack = piece.data, np.append(piece.feeds, len(piece.data)), source.stack
     keys, state = np.zeros((MAX_KEYS + 1, 5), np.int64), np.zeros(7, np.int64)
     rows = min(OPERATIONS, len(ends) + len(data) // 1000)
@@ -244,15 +258,16 @@ def _scan(piece: Piece, source: Source, one_line: bool) -> _Scanned:
             data, source.words, ends, source.json, int(one_line), stack, keys, table, spans, state
         )
         written = [source.text(*span) for span in keys[: state[KNOWN], :2].tolist()]
-        batches.append(_batch(source, written, used, table[:, : state[MAPS]], spans[:, : state[MAPS]]))
+        names = _names([*earlier, *written])
+        own = {key: names[key] for key in written}
+        batches.append(_batch(source, own, used, table[:, : state[MAPS]], spans[:, : state[MAPS]]))
     return _Scanned(piece, batches, written, int(state[OPEN]) - _brackets_of_other_output(data, batches))
 
 
-def _batch(source: Source, keys: list[str], used: int, table: Int64, spans: Int64) -> _Batch:
-    """Converts what the kernel has found. used: as bits, the keys that some map has."""
-    parts, names, values, sizes = {}, list[str](), b"", np.zeros(table.shape[1], np.int8)
-    for number, key in enumerate(keys):
-        names.append(name := _name(key, names))
+def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans: Int64) -> _Batch:
+    """Converts what the kernel has found. names: by key, in its order. used: as bits, the keys that some map has."""
+    parts, values, sizes = {}, b"", np.zeros(table.shape[1], np.int8)
+    for number, (key, name) in enumerate(names.items()):
         if not used >> number & 1:
             continue
         if name == "value":
@@ -277,6 +292,14 @@ def _brackets_of_other_output(data: bytes, batches: list[_Batch]) -> int:
 
 def _spans_of(batches: list[_Batch], status: int) -> Iterator[list[int]]:
     return chain.from_iterable(batch.spans[batch.status == status].tolist() for batch in batches)
+
+
+def _names(keys: Iterable[str]) -> dict[str, str]:
+    """Names keys in the order of their first appearance."""
+    names: dict[str, str] = {}
+    for key in dict.fromkeys(keys):
+        names[key] = _name(key, list(names.values()))
+    return names
 
 
 def _name(key: str, known: list[str]) -> str:

@@ -113,7 +113,9 @@ def account_for(pieces: list[OddLines], header: Header, rejects: Ledger) -> None
             rejects.doubt([line] if is_prose(text, header.delimiter, len(header.names)) else [])
             rejects.add(line, WRONG_WIDTH, text)
     rows = np.concatenate([odd.swallowed for odd in pieces])
-    rejects.add_many(rows.tolist(), INSIDE_QUOTES, lambda k: rejects.take(rows[k : k + 1] - 1)[0].as_py().strip())
+    if len(rows):
+        texts = rejects.take(rows - 1)
+        rejects.add_many(rows.tolist(), INSIDE_QUOTES, lambda k: texts[k].as_py().strip())
 
 
 def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int64, OddLines]:

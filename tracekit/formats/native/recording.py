@@ -101,7 +101,7 @@ def read(path: Path) -> list[Trace]:
     with collector_paused():
         log.parse()
     if not log.count and not log.metadata.sections:
-        raise wrong_format(path, NAME, first_line(log.text.piece(0).data), f"events such as  {EXAMPLE}")
+        raise wrong_format(path, NAME, first_line(next(log.text.again([0])).data), f"events such as  {EXAMPLE}")
     return [log.trace()]
 
 
