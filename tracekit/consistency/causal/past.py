@@ -129,12 +129,9 @@ class CausalPast:
             group = np.repeat(np.arange(len(groups) - 1, dtype=np.int32), np.diff(groups[:, 1]))
             arrivals = np.stack([members, group], axis=1)[order_by(members)]
             arguments = (*sweep, *self._reads, key_groups, groups, members, arrivals, max(VERBATIM - total, 0))
-            room, run = MAX_CONFLICTS - total, self._kernels(width)
-            pairs = np.empty((min(room, len(self._read) * min(width, 32)), 2), np.int32)  # Unused pages cost nothing.
-            size = run.conflicts(*arguments, pairs)
-            if len(pairs) < min(size, room):
-                sweep[-2].fill(0)
-                run.conflicts(*arguments, pairs := np.empty((min(size, room), 2), np.int32))
+            room = MAX_CONFLICTS - total
+            pairs = np.empty((min(room, len(self._read) * width), 2), np.int32)  # Unused pages cost nothing.
+            size = self._kernels(width).conflicts(*arguments, pairs)
             parts.append(np.stack([narrow(covered[by_key])[pairs[:size, 0]], self._read[pairs[:size, 1]]]))
             total += size
             if size > room:
