@@ -20,6 +20,7 @@ SMALLER = {
     "--histories 100000": "--histories 30",
     "--seeds 300": "--seeds 2 --operations 30",
     "reverse --seeds 1": "reverse --logs 4",
+    "planted --seeds 20": "planted --seeds 1",
     "sweep all": "sweep lai-yang",
     "tests.tour": "tests.tour snapshots",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
