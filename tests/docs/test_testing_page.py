@@ -34,12 +34,11 @@ def test_the_page_shows_commands() -> None:
     assert all(words in page for words in SMALLER), "what is made smaller here stands on the page"
 
 
-@pytest.mark.timeout(900)  # the planted bugs run with all their seeds, which takes minutes
 @pytest.mark.parametrize("command", COMMANDS)
 def test_a_command(command: str, tmp_path_factory: pytest.TempPathFactory) -> None:
     for words, fewer in SMALLER.items():
         command = f"{command}\n".replace(words, fewer).rstrip()
     command = command.replace("> mutants.md", f"> {tmp_path_factory.mktemp('page')}/mutants.md")
     env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
-    done = subprocess.run(["bash", "-c", command], cwd=ROOT, env=env, capture_output=True, text=True, timeout=880)
+    done = subprocess.run(["bash", "-c", command], cwd=ROOT, env=env, capture_output=True, text=True, timeout=280)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"

@@ -34,7 +34,7 @@ def same(text: Text, one: int, other: int, size: int) -> bool:
     """Whether the bytes at two offsets are equal."""
     if size and text[one + size - 1] != text[other + size - 1]:
         return False
-    for at in range(size):  # noqa: SIM110 - numba cannot compile a generator
+    for at in range(size):  # noqa: SIM110 - kernels have no generators
         if text[one + at] != text[other + at]:
             return False
     return True
