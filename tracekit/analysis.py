@@ -20,6 +20,7 @@ from tracekit.results import CheckResult, Result, TraceSummary, Verdict
 from tracekit.rules.check import Check
 from tracekit.rules.gaps import Gaps
 from tracekit.trace.guesses import Guess
+from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -119,7 +120,7 @@ def _run_checks(
     skipped: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
     models = ladder.comparable(execution) if several else frozenset()
-    interrupted = False
+    interrupted, family = False, ""
     for done, name in enumerate(sorted(ladder.in_turn(applicable), key=lambda name: name not in required)):
         if progress:
             progress(name, done, len(applicable))
@@ -133,6 +134,9 @@ def _run_checks(
             skipped.append(name)
         else:
             spare_s -= cost
+            if applicable[name].family != family and len(execution.trace) >= MIN_PACKED:
+                execution.release()
+            family = applicable[name].family
             try:
                 results_by_name[name] = _run(applicable[name], execution, name in required)
             except Interrupted as stopped:

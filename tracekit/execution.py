@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import weakref
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cached_property
@@ -27,6 +29,16 @@ if TYPE_CHECKING:
     from tracekit.monitors.loading import MonitorSource
 
 T = TypeVar("T")
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+def transient(function: F) -> F:
+    """Marks a function or class for `Execution.derive` whose result is large, and of use to one family of checks.
+
+    Subclasses inherit the mark.
+    """
+    function.is_transient = True  # type: ignore[attr-defined]
+    return function
 
 
 @dataclass(frozen=True)
@@ -164,6 +176,15 @@ class Execution:
             self._derived[function] = function(self)
         result: T = self._derived[function]
         return result
+
+    def release(self) -> None:
+        """Forgets the `transient` results, so that the next family of checks can use their memory."""
+        names = [function for function in self._derived if getattr(function, "is_transient", False)]
+        views = [weakref.ref(self._derived[function]) for function in names if isinstance(function, type)]
+        for function in names:
+            del self._derived[function]
+        if any(view() is not None for view in views):  # The parts of a view often refer back to it.
+            gc.collect()
 
     def assuming(
         self, function: Callable[[Execution], T], instead: Callable[[Execution], T] | T | None = None, **named: T

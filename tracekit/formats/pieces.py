@@ -24,6 +24,7 @@ from tracekit.formats.text import (
     slices,
     valid_utf8,
 )
+from tracekit.trace.memory import release_freed
 
 PIECE = 1 << 22
 """About this many bytes make a piece. It is the same on every machine, since the order of messages depends on it."""
@@ -156,9 +157,9 @@ class Text:
                 yield piece
 
     def release(self) -> None:
-        """Gives back the memory that parsing has freed. The allocator would keep it for threads that have ended."""
+        """Gives back the memory that parsing has freed."""
         if len(self._sizes) > 1:
-            pa.system_memory_pool().release_unused()
+            release_freed()
 
     def whole(self) -> bytes:
         """Returns all pieces at once."""

@@ -212,8 +212,10 @@ class HappensBefore:
 
     def edges(self) -> Edges:
         """Every edge from a sender to a receive, with its origin. O(edges)."""
-        sources, starts = self._sources
-        targets = np.repeat(self.receives, np.diff(starts))
+        if self.recovered is None:
+            sources, targets = self.messages.send_of[self.receives], self.receives
+        else:
+            sources, targets = self.recovered.sources, np.repeat(self.receives, np.diff(self.recovered.source_starts))
         return Edges(sources, targets, np.full(len(sources), self.origin, np.int8))
 
     @property

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.statements import Statement
-from tracekit.execution import Execution
+from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.rules import witness
 
@@ -18,6 +18,7 @@ Codes = NDArray[np.int32]
 """Process codes, which are indices into `Trace.processes`."""
 
 
+@transient
 class RowView:
     """A family's view of a trace in which an event's position is its row. For program order, use `Timeline`."""
 

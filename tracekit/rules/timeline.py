@@ -18,21 +18,23 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
-from tracekit.execution import Execution
+from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.rules import witness
 from tracekit.rules.facts import FactsT
 from tracekit.rules.gaps import AssumedWhole, DeclaredWhole, Gaps
 from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.packed import Expanding, Packed, in_runs
 from tracekit.trace.schema import Kind
 
 
-def _by_position(execution: Execution) -> tuple[Int64, Int64, Bool]:
+def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
     """The `process`, `begin` and `first` of `Timeline`. All families share them."""
     starts = execution.program_order.starts
     first = np.zeros(starts[-1], np.bool_)
     first[starts[:-1][np.diff(starts) > 0]] = True
-    return np.repeat(np.arange(len(starts) - 1), np.diff(starts)), np.repeat(starts[:-1], np.diff(starts)), first
+    sizes = np.diff(starts)
+    return np.repeat(np.arange(len(sizes)), sizes), in_runs(np.repeat(starts[:-1], sizes)), first
 
 
 def _names_by_position(execution: Execution) -> NDArray[Any]:
@@ -40,6 +42,7 @@ def _names_by_position(execution: Execution) -> NDArray[Any]:
     return rows if column is None else column.values[rows]
 
 
+@transient
 class Timeline:
     """Columns and states by position. A family of checks subclasses this to add its own relations.
 
@@ -52,6 +55,7 @@ class Timeline:
 
     names_from: Sequence[str] = ("peer",)
     """Columns that may name processes which have no recorded event."""
+    begin: Expanding[Int64] = Expanding()
 
     def __init__(self, execution: Execution) -> None:
         self.execution, self.trace = execution, execution.trace
@@ -74,11 +78,7 @@ class Timeline:
         data, kind = self.trace.get(column), self.integer_type(column)
         if data is None or data.texts is not None:
             return np.full(len(self.rows), -1, kind)
-        if data.valid is None:
-            return data.values.take(self.rows).astype(kind, copy=False)
-        numbers, at = np.full(len(self.rows), -1, kind), np.flatnonzero(data.valid.take(self.rows))  # Usually few.
-        numbers[at] = data.values.take(self.rows.take(at))
-        return numbers
+        return data.gather(self.rows, kind)
 
     def texts(self, column: str, code: Callable[[str], int] | None = None, at: Int64 | slice = slice(None)) -> Int64:
         """A column of strings as codes; -1 where absent.
@@ -109,7 +109,7 @@ class Timeline:
     def flags(self, column: str, absent: bool = False) -> Bool:
         """A column of booleans."""
         data = self.trace.get(column)
-        if data is None or data.values.dtype != np.bool_:
+        if data is None or data.dtype != np.bool_:
             return np.full(len(self.rows), absent)
         flags: Bool = np.where(data.present, data.values, absent)[self.rows]
         return flags

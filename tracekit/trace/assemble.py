@@ -201,9 +201,9 @@ def describe(column: AnyColumn) -> str:
         if isinstance(column.items, Column):
             return f"list<{describe(column.items)}>"
         return f"list<struct<{', '.join(column.items)}>>"
-    if column.texts is None and column.values.dtype == np.int32:
+    if column.texts is None and column.dtype == np.int32:
         return "int64"  # stored in 32 bits because all values fit
-    return "string" if column.texts is not None else str(column.values.dtype)
+    return "string" if column.texts is not None else str(column.dtype)
 
 
 def _empty(column: AnyColumn) -> bool:
@@ -212,7 +212,7 @@ def _empty(column: AnyColumn) -> bool:
 
 
 def _is_int(column: AnyColumn) -> bool:
-    return isinstance(column, Column) and column.texts is None and column.values.dtype in (np.int64, np.int32)
+    return isinstance(column, Column) and column.texts is None and column.dtype in (np.int64, np.int32)
 
 
 def _is_text(column: AnyColumn) -> bool:
@@ -228,8 +228,8 @@ def _list_of(member: Callable[[AnyColumn], bool]) -> Callable[[AnyColumn], bool]
 _FITS: dict[Type, Callable[[AnyColumn], bool]] = {
     Type.TEXT: lambda c: _is_text(c) or _empty(c),
     Type.INT: lambda c: _is_int(c) or _empty(c),
-    Type.FLOAT: lambda c: (isinstance(c, Column) and c.values.dtype == np.float64) or _is_int(c) or _empty(c),
-    Type.BOOL: lambda c: (isinstance(c, Column) and c.values.dtype == np.bool_) or _empty(c),
+    Type.FLOAT: lambda c: (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c) or _empty(c),
+    Type.BOOL: lambda c: (isinstance(c, Column) and c.dtype == np.bool_) or _empty(c),
     Type.TEXT_OR_INT: lambda c: _is_text(c) or _is_int(c) or _empty(c),
     Type.VECTOR: lambda c: _list_of(_is_int)(c) or _empty(c),
     Type.TEXTS: lambda c: _list_of(_is_text)(c) or _empty(c),

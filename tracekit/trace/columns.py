@@ -5,9 +5,10 @@ Columns are built from Arrow batches, one batch at a time, into arrays that are 
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import pyarrow as pa
@@ -17,9 +18,10 @@ from numpy.typing import NDArray
 from pyarrow._compute import MatchSubstringOptions, call_function
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, indices
 
 
-@dataclass(frozen=True, eq=False, slots=True)
+@dataclass(frozen=True, eq=False)
 class Column:
     """A column with at most one value per row.
 
@@ -29,40 +31,71 @@ class Column:
         vector clocks that fit. A value is meaningless where ``valid`` is false; a code is -1 there.
     valid: shape (n,), true where the row has a value. None if every row has one.
     texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
+
+    The arrays may be stored packed (see `pack`). Each access then takes O(n), unless the caller still holds the array.
     """
 
-    values: NDArray[Any]
-    valid: Bool | None = None
+    values: Expanding[NDArray[Any]] = Expanding()  # noqa: RUF009
+    valid: Expanding[Bool | None] = Expanding(optional=True)  # noqa: RUF009
     texts: pa.StringArray | None = None
 
+    if TYPE_CHECKING:
+
+        @property
+        def stored_values(self) -> NDArray[Any] | Packed: ...
+        @property
+        def stored_valid(self) -> Bool | Packed | None: ...
+
     def __len__(self) -> int:
-        return len(self.values)
+        return len(self.stored_values)
+
+    @property
+    def dtype(self) -> np.dtype[Any]:
+        """The type of `values`."""
+        return self.stored_values.dtype
 
     @property
     def present(self) -> Bool:
         """Which rows have a value, shape (n,)."""
-        return np.ones(len(self.values), np.bool_) if self.valid is None else self.valid
+        return np.ones(len(self), np.bool_) if self.stored_valid is None else expanded(self.stored_valid)
 
     def has(self, rows: Int64) -> Bool:
         """Returns which of the given rows have a value."""
-        return np.ones(len(rows), np.bool_) if self.valid is None else self.valid[rows]
+        return np.ones(len(rows), np.bool_) if self.stored_valid is None else self.present[rows]
+
+    def gather(self, rows: Int64, kind: type[Any]) -> NDArray[Any]:
+        """Returns the numbers in the given rows, with -1 where there is none. They must fit the type `kind`."""
+        stored = self.stored_values
+        values = stored.unwidened() if isinstance(stored, Packed) else stored
+        if self.stored_valid is None:
+            return values.take(rows).astype(kind, copy=False)
+        numbers, at = np.full(len(rows), -1, kind), np.flatnonzero(self.present.take(rows))  # Usually few.
+        numbers[at] = values.take(rows.take(at))
+        return numbers
+
+    def magnitude(self) -> float:
+        """Returns an upper bound on the absolute values."""
+        stored = self.stored_values
+        cells = stored.cells if isinstance(stored, Packed) else stored
+        return max(float(cells.max(initial=0)), -float(cells.min(initial=0)))
 
     def at(self, row: int) -> str | int | float | bool | None:
         """Returns a row's value, or None."""
-        if self.valid is not None and not self.valid[row]:
+        if self.stored_valid is not None and not self.stored_valid[row]:
             return None
-        value = self.values[row]
+        value = self.stored_values[row]
         if self.texts is not None:
             return str(self.texts[int(value)].as_py())
         return value.item()  # type: ignore[no-any-return]
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a value, and a different one. NaN equals itself."""
-        here, there = self.values[first], self.values[second]
+        values, valid = self.values, self.valid
+        here, there = values[first], values[second]
         differ: Bool = here != there
-        if self.values.dtype.kind == "f":
+        if values.dtype.kind == "f":
             differ &= ~(np.isnan(here) & np.isnan(there))
-        return differ if self.valid is None else differ & self.valid[first] & self.valid[second]
+        return differ if valid is None else differ & valid[first] & valid[second]
 
     def code(self, text: str) -> int:
         """Returns the code of a string, or -1 if no row has it."""
@@ -79,7 +112,7 @@ class Column:
 
     def take(self, rows: NDArray[Any]) -> Column:
         """Returns the given rows, in the given order. Codes keep their meaning."""
-        return Column(self.values[rows], None if self.valid is None else self.valid[rows], self.texts)
+        return Column(self.values[rows], None if self.stored_valid is None else self.present[rows], self.texts)
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow array. Strings are dictionary-encoded."""
@@ -89,7 +122,7 @@ class Column:
         return pa.DictionaryArray.from_arrays(pa.array(self.values.astype(np.int32), mask=mask), self.texts)
 
 
-@dataclass(frozen=True, eq=False, slots=True)
+@dataclass(frozen=True, eq=False)
 class ListColumn:
     """A column with a list per row. Row i holds ``items[offsets[i]:offsets[i + 1]]``.
 
@@ -100,57 +133,66 @@ class ListColumn:
     valid: as in `Column`.
     """
 
-    offsets: Int64
-    items: Column | Mapping[str, Column]
-    valid: Bool | None = None
+    offsets: Expanding[Int64] = Expanding()  # noqa: RUF009
+    items: Column | Mapping[str, Column]  # type: ignore[misc]  # `offsets` has no default either
+    valid: Expanding[Bool | None] = Expanding(optional=True)  # noqa: RUF009
+
+    if TYPE_CHECKING:
+
+        @property
+        def stored_offsets(self) -> Int64 | Packed: ...
+        @property
+        def stored_valid(self) -> Bool | Packed | None: ...
 
     def __len__(self) -> int:
-        return len(self.offsets) - 1
+        return len(self.stored_offsets) - 1
 
     @property
     def present(self) -> Bool:
         """Which rows have a list, even an empty one, shape (n,)."""
-        return np.ones(len(self), np.bool_) if self.valid is None else self.valid
+        return np.ones(len(self), np.bool_) if self.stored_valid is None else expanded(self.stored_valid)
 
     def at(self, row: int) -> list[Any] | None:
         """Returns a row's list, or None."""
-        if self.valid is not None and not self.valid[row]:
+        if self.stored_valid is not None and not self.stored_valid[row]:
             return None
-        span = range(int(self.offsets[row]), int(self.offsets[row + 1]))
+        span = range(int(self.stored_offsets[row]), int(self.stored_offsets[row + 1]))
         if isinstance(self.items, Column):
             return [self.items.at(i) for i in span]
         return [{name: column.at(i) for name, column in self.items.items()} for i in span]
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a list, and a different one. O(members)."""
-        sizes = self.offsets[first + 1] - self.offsets[first]
-        differ: Bool = sizes != self.offsets[second + 1] - self.offsets[second]
+        offsets, valid = self.offsets, self.valid
+        sizes = offsets[first + 1] - offsets[first]
+        differ: Bool = sizes != offsets[second + 1] - offsets[second]
         columns = [self.items] if isinstance(self.items, Column) else list(self.items.values())
         same = np.flatnonzero(~differ & (sizes > 0))
         for column in columns:  # Most lists differ in their first members.
-            unlike = column.differs(self.offsets[first[same]], self.offsets[second[same]])
+            unlike = column.differs(offsets[first[same]], offsets[second[same]])
             differ[same[unlike]], same = True, same[~unlike]
         owner = np.repeat(same, sizes[same])
         place = np.arange(len(owner)) - np.repeat(np.cumsum(sizes[same]) - sizes[same], sizes[same])
-        here, there = self.offsets[first[owner]] + place, self.offsets[second[owner]] + place
+        here, there = offsets[first[owner]] + place, offsets[second[owner]] + place
         for column in columns:
             one_lacks = column.present[here] != column.present[there]
             differ[owner[one_lacks | column.differs(here, there)]] = True
-        return differ if self.valid is None else differ & self.valid[first] & self.valid[second]
+        return differ if valid is None else differ & valid[first] & valid[second]
 
     def take(self, rows: NDArray[Any]) -> ListColumn:
         """Returns the given rows, in the given order."""
         rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows
-        lengths = self.offsets[rows + 1] - self.offsets[rows]
+        starts = self.offsets
+        lengths = starts[rows + 1] - starts[rows]
         offsets = np.zeros(len(rows) + 1, np.int64)
         np.cumsum(lengths, out=offsets[1:])
-        members = np.arange(offsets[-1]) + np.repeat(self.offsets[rows] - offsets[:-1], lengths)
+        members = np.arange(offsets[-1]) + np.repeat(starts[rows] - offsets[:-1], lengths)
         items = (
             self.items.take(members)
             if isinstance(self.items, Column)
             else {name: column.take(members) for name, column in self.items.items()}
         )
-        return ListColumn(offsets, items, None if self.valid is None else self.valid[rows])
+        return ListColumn(offsets, items, None if self.stored_valid is None else self.present[rows])
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow list array."""
@@ -169,6 +211,26 @@ class ListColumn:
 AnyColumn = Column | ListColumn
 
 
+def pack(column: AnyColumn, narrow: bool) -> AnyColumn:
+    """Returns an equal column that stores only the rows with a value, if they are few. O(n).
+
+    narrow: otherwise store its integers or codes in the narrowest type.
+    """
+    valid, length = column.valid, len(column)
+    rows = None if valid is None else indices(valid)
+    if rows is None:
+        if isinstance(column, ListColumn) or not narrow:
+            return column
+        values = column.values
+        cells = Packed(length, values.dtype, values, None)
+        return Column(cells, valid, column.texts) if cells.cells.nbytes < values.nbytes else column
+    present = Packed(length, np.dtype(np.bool_), np.broadcast_to(True, len(rows)), rows)
+    if isinstance(column, ListColumn):
+        return ListColumn(in_runs(column.offsets), column.items, present)
+    fill = 0 if column.texts is None else -1
+    return Column(Packed(length, column.dtype, column.values[rows], rows, fill), present, column.texts)
+
+
 class ColumnReader:
     """Collects the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch once.
 
@@ -177,21 +239,22 @@ class ColumnReader:
     kind: the column's Arrow type.
     rows: the total number of rows in all batches.
     members: for lists, an upper bound on the total number of members. If None, they are collected in chunks.
-    narrow: store integer members in 32 bits while they fit. Vector clocks take up most of a trace.
+    narrow: store integer members in 32 bits if they fit. Vector clocks take up most of a trace.
     """
 
     def __init__(self, kind: pa.DataType, rows: int, members: int | None = None, narrow: bool = False) -> None:
         self.kind = kind
         self.rows = rows
-        self.filled = 0
+        self.next = (0, 0)
+        self.lock = threading.Lock()
         self.valid: Bool | None = None
         self.text = is_text(kind)
-        self.chunks: list[pa.Array] = []
-        self.dictionaries: list[tuple[int, pa.StringArray]] = []
+        self.lists: list[tuple[slice, slice, pa.Array | None]] = []
+        """For each batch of lists: its rows, the room for its members, and the members unless they are in `values`."""
+        self.dictionaries: list[tuple[slice, pa.StringArray]] = []
         self.encoded_here = True
         self.offsets: Int64 | None = None
         self.values: NDArray[Any] | None = None
-        self.member_valid: Bool | None = None
         if is_list(kind):
             self.offsets = np.zeros(rows + 1, np.int64)
             if members is not None and pa.types.is_integer(kind.value_type):
@@ -201,68 +264,97 @@ class ColumnReader:
 
     def add(self, batch: pa.Array) -> None:
         """Adds the next batch."""
-        start, end = self.filled, self.filled + len(batch)
-        self.filled = end
-        if self.text:
-            self._add_texts(batch, start, end)
-            return
-        if batch.null_count:
-            if self.valid is None:
-                self.valid = np.ones(self.rows, np.bool_)
-            self.valid[start:end] = _mask(batch)
-        if self.offsets is not None:
-            self._add_lists(batch, start, end)
-        else:
-            assert self.values is not None
-            self.values[start:end] = numbers_of(batch)
+        self.next = self.put(batch, *self.next)
 
-    def _add_texts(self, batch: pa.Array, start: int, end: int) -> None:
+    def put(self, batch: pa.Array, row: int, member: int) -> tuple[int, int]:
+        """Stores a batch from a row on, and returns where the next one goes. Threads may put batches in any order.
+
+        member: where the members of lists go. `finish` closes any gaps between batches.
+        """
+        rows = slice(row, row + len(batch))
+        if self.text:
+            self._put_texts(batch, rows)
+            return rows.stop, member
+        if batch.null_count:
+            with self.lock:
+                if self.valid is None:
+                    self.valid = np.ones(self.rows, np.bool_)
+            self.valid[rows] = _mask(batch)
+        if self.offsets is not None:
+            return rows.stop, self._put_lists(batch, rows, member)
+        assert self.values is not None
+        self.values[rows] = numbers_of(batch)
+        return rows.stop, member
+
+    def _put_texts(self, batch: pa.Array, rows: slice) -> None:
         """Stores codes into the batch's own dictionary, which is usually the same as the previous batch's."""
         assert self.values is not None
         encoded = batch if isinstance(batch, pa.DictionaryArray) else call_function("dictionary_encode", [batch])
-        self.encoded_here &= encoded is not batch
-        self.values[start:end] = _fill_nulls(encoded.indices, -1)
+        self.values[rows] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = texts if texts.type == pa.string() else texts.cast(pa.string())
-        # Within a row group, Parquet's reader extends the dictionary, so the longer one serves both batches.
-        if self.dictionaries and texts.slice(0, len(self.dictionaries[-1][1])).equals(self.dictionaries[-1][1]):
-            start, _ = self.dictionaries.pop()
-        self.dictionaries.append((start, texts))
+        with self.lock:
+            self.encoded_here &= encoded is not batch
+            # Within a row group, Parquet's reader extends the dictionary, so the longer one serves both batches.
+            if self.dictionaries:
+                above, shorter = self.dictionaries[-1]
+                if above.stop == rows.start and texts.slice(0, len(shorter)).equals(shorter):
+                    rows = slice(self.dictionaries.pop()[0].start, rows.stop)
+            self.dictionaries.append((rows, texts))
 
-    def _add_lists(self, batch: pa.Array, start: int, end: int) -> None:
+    def _put_lists(self, batch: pa.Array, rows: slice, member: int) -> int:
         assert self.offsets is not None
-        lengths = _fill_nulls(call_function("list_value_length", [batch]), 0)
-        np.cumsum(lengths, out=self.offsets[start + 1 : end + 1])
-        self.offsets[start + 1 : end + 1] += self.offsets[start]
+        ends = self.offsets[1:][rows]
+        np.cumsum(_fill_nulls(call_function("list_value_length", [batch]), 0), out=ends)
+        ends += member
         flat = call_function("list_flatten", [batch])
-        if self.values is None:
-            self.chunks.append(flat)
-        else:
-            span = slice(self.offsets[start], self.offsets[end])
+        room = slice(member, member + len(flat))
+        if self.values is not None and not flat.null_count:
             numbers = numbers_of(flat)
-            if self.values.dtype == np.int32 and len(numbers) and not _fit_int32(numbers):
-                self.values = self.values.astype(np.int64)
-            self.values[span] = numbers
-            if flat.null_count:
-                if self.member_valid is None:
-                    self.member_valid = np.ones(len(self.values), np.bool_)
-                self.member_valid[span] = _mask(flat)
+            if self.values.dtype == np.int64 or _fit_int32(numbers):
+                if room.stop > len(self.values):
+                    raise pa.ArrowInvalid("a column has more values than the file declares")
+                self.values[room], flat = numbers, None
+        self.lists.append((rows, room, flat))
+        return int(room.stop)
 
     def finish(self) -> AnyColumn:
         """Returns the whole column."""
         if self.offsets is not None:
-            if self.values is not None:
-                used = int(self.offsets[-1])
-                valid = None if self.member_valid is None else self.member_valid[:used]
-                return ListColumn(self.offsets, Column(self.values[:used], valid), self.valid)
-            members = pa.chunked_array(self.chunks, type=None if self.chunks else self.kind.value_type)
-            return ListColumn(self.offsets, _members(members), self.valid)
+            return self._finish_lists(self.offsets)
         assert self.values is not None
         if not self.text:
             return Column(self.values, self.valid)
-        texts = _merge_dictionaries(self.values, self.dictionaries)
+        dictionaries = [(rows.start, texts) for rows, texts in sorted(self.dictionaries, key=_first_row)]
+        texts = _merge_dictionaries(self.values, dictionaries)
         is_clean = (self.encoded_here or len(self.dictionaries) > 1) and not texts.null_count
         return _text_column(*((self.values, texts) if is_clean else _without_null_text(self.values, texts)))
+
+    def _finish_lists(self, offsets: Int64) -> ListColumn:
+        batches = sorted(self.lists, key=_first_row)
+        chunks = [flat for _, _, flat in batches if flat is not None]
+        values, valid, used = self.values, None, 0
+        if values is not None and not all(_fit_int32(numbers_of(flat)) for flat in chunks):
+            values = values.astype(np.int64, copy=False)
+        if values is not None and any(flat.null_count for flat in chunks):
+            valid = np.ones(len(values), np.bool_)
+        for rows, room, flat in batches:
+            target = slice(used, used + room.stop - room.start)
+            used = target.stop
+            if target != room:
+                offsets[1:][rows] -= room.start - target.start
+            if values is not None and (flat is not None or target != room):
+                values[target] = values[room] if flat is None else numbers_of(flat)
+            if valid is not None and flat is not None and flat.null_count:
+                valid[target] = _mask(flat)
+        if values is not None:
+            return ListColumn(offsets, Column(values[:used], None if valid is None else valid[:used]), self.valid)
+        members = pa.chunked_array(chunks, type=None if chunks else self.kind.value_type)
+        return ListColumn(offsets, _members(members), self.valid)
+
+
+def _first_row(batch: tuple[Any, ...]) -> int:
+    return int(batch[0].start)
 
 
 def _members(members: pa.ChunkedArray) -> Column | dict[str, Column]:
@@ -338,8 +430,9 @@ def numbers_of(array: pa.Array) -> NDArray[Any]:
 
 
 def _fit_int32(numbers: NDArray[Any]) -> bool:
-    kind = np.iinfo(np.int32)
-    return bool(numbers.min() >= kind.min and numbers.max() <= kind.max)
+    if 0 <= np.bitwise_or.reduce(numbers) < 2**31:  # One pass settles it unless a number is negative.
+        return True
+    return bool(numbers.min() >= -(2**31) and numbers.max() < 2**31)
 
 
 def _fill_nulls(array: pa.Array, value: int) -> NDArray[Any]:

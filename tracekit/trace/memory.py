@@ -24,6 +24,13 @@ def installed() -> int:
     return min(limits)
 
 
+def release_freed() -> None:
+    """Gives freed memory back to the system. The allocator would keep it for threads that have ended."""
+    import pyarrow as pa  # The command line imports this module before it needs Arrow.
+
+    pa.system_memory_pool().release_unused()
+
+
 def too_large(at: str, found: str = "") -> TracekitError:
     """Returns error TK114."""
     return TracekitError("TK114", "this takes more memory than there is", at=at, found=found or None)

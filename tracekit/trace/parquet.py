@@ -13,23 +13,21 @@ from typing import Any
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from tracekit.base.threads import prefetch
 from tracekit.errors import TracekitError
 from tracekit.trace.accounts import Account, Shape, accounts_from_json
-from tracekit.trace.arrow_types import as_field, as_strings, needs_conversion, schema_spelling
+from tracekit.trace.arrow_types import as_field, needs_conversion, schema_spelling
 from tracekit.trace.assemble import ROW_REASONS, assemble, repeated_column
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.memory import installed, too_large
 from tracekit.trace.output import write_whole
+from tracekit.trace.row_groups import BATCH, Reader, SharedFile, members_by_group, read_columns
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import NamedClocks
 
 MAGIC = b"PAR1"
-BATCH = 1 << 16
-"""Rows read at once. Small batches let Arrow reuse its memory, and touching new pages is the slowest part."""
 BYTES_PER_EVENT = 64
 """The memory that analysing an event takes in addition to its columns."""
 BYTES_PER_CELL = 64
@@ -45,7 +43,7 @@ def read_parquet(
     Parameters
     ----------
     columns: the columns to read in addition to the required ones, or None for all. Missing ones are ignored.
-    progress: called with the number of rows read and the total.
+    progress: called with the number of rows read and the total, possibly from another thread.
 
     Raises
     ------
@@ -86,13 +84,13 @@ def from_table(table: pa.Table) -> Trace:
     return _read(_in_memory(table.replace_schema_metadata(metadata)), "table", None, None)
 
 
-def _in_memory(table: pa.Table) -> pq.ParquetFile:
+def _in_memory(table: pa.Table) -> SharedFile:
     file = pa.BufferOutputStream()
     pq.write_table(table, file, compression="none")
-    return pq.ParquetFile(file.getvalue())
+    return SharedFile(pa.BufferReader(file.getvalue()))
 
 
-def _in_own_types(file: pq.ParquetFile, place: str) -> pq.ParquetFile:
+def _in_own_types(file: SharedFile, place: str) -> SharedFile:
     """Returns the file with the schema's names and types. Only a file that lacks them is copied."""
     schema = file.schema_arrow
     names = schema_spelling(schema.names)
@@ -104,7 +102,7 @@ def _in_own_types(file: pq.ParquetFile, place: str) -> pq.ParquetFile:
     return _in_memory(pa.Table.from_arrays(columns, names, metadata=schema.metadata))
 
 
-def _read(file: pq.ParquetFile, place: str, columns: Collection[str] | None, progress: Progress | None) -> Trace:
+def _read(file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None) -> Trace:
     file = _in_own_types(file, place)
     with file:
         schema = file.schema_arrow
@@ -157,7 +155,7 @@ def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAs
         return (), SetAsides.of([SetAside("metadata tracekit.accounts", "the entry cannot be read", text[:120])])
 
 
-def open_parquet(path: Path, *, dictionaries: bool = True) -> pq.ParquetFile:
+def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     """Opens a file. dictionaries: keep strings dictionary-encoded. Raises TracekitError like `read_parquet`."""
     if not path.is_file():
         raise TracekitError("TK101", "there is no such file", at=str(path))
@@ -165,7 +163,7 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> pq.ParquetFile:
         head, size = stream.read(4), stream.seek(0, os.SEEK_END)
         stream.seek(max(0, size - 4))
         tail = stream.read(4)
-        source = pa.py_buffer(stream.getvalue()) if hasattr(stream, "getvalue") else path  # a file in memory
+        in_memory = stream.getvalue() if hasattr(stream, "getvalue") else None
     if size == 0:
         raise TracekitError(
             "TK102",
@@ -191,10 +189,11 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> pq.ParquetFile:
             help="its writer was stopped before it closed the file; a Parquet file without its end cannot be read",
         )
     try:
+        source = pa.OSFile(os.fspath(path)) if in_memory is None else pa.BufferReader(in_memory)
         with pq.ParquetFile(source) as file:
             texts = [field.name for field in file.schema_arrow if dictionaries and is_text(field.type)]
             encoded = sorted(set(texts) - _delta_encoded(file.metadata))
-        return pq.ParquetFile(source, read_dictionary=encoded, page_checksum_verification=True)
+        return SharedFile(source, read_dictionary=encoded, page_checksum_verification=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
         raise _damaged(str(path), error) from None
 
@@ -265,7 +264,7 @@ def _read_skipped(metadata: dict[str, str]) -> SetAsides:
 
 
 def _read_columns(
-    file: pq.ParquetFile, names: list[str], processes: list[str], place: str, progress: Progress | None
+    file: SharedFile, names: list[str], processes: list[str], place: str, progress: Progress | None
 ) -> tuple[dict[str, AnyColumn], list[str], list[SetAside]]:
     """Returns the columns, the components of the clocks, and the clocks that could not be read."""
     rows = file.metadata.num_rows
@@ -276,46 +275,21 @@ def _read_columns(
         _check_clocks_by_name(clock, place)
         processes = processes or _processes_of(file)
     skipped: list[SetAside] = []
-    members = {name: _members(file, name) for name in names if is_list(schema.field(name).type)}
-    if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(filter(None, members.values())) > installed():
+    members = {name: members_by_group(file, name) for name in names}
+    if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(map(sum, filter(None, members.values()))) > installed():
         raise too_large(place, f"{rows:,} events")
-    readers: dict[str, ColumnReader | NamedClocks] = {}
-    done = 0
+
+    def new_reader(name: str) -> Reader:
+        if name == "vclock" and clocks_by_name:
+            return NamedClocks(processes, skipped, place)
+        kind, bounds = schema.field(name).type, members[name]
+        most = None if bounds is None else sum(bounds)
+        return ColumnReader(kind if supported(kind) else pa.string(), rows, most, narrow=name == "vclock")
+
     try:
-        for name in names:
-            if name == "vclock" and clocks_by_name:
-                readers[name] = NamedClocks(processes, skipped, place)
-            else:
-                kind = _read_as(schema.field(name).type)
-                readers[name] = ColumnReader(kind, rows, members.get(name), narrow=name == "vclock")
-        batches = file.iter_batches(batch_size=BATCH, columns=names, use_threads=rows > BATCH)
-        for batch in prefetch(batches) if rows > 4 * BATCH else batches:
-            for name, reader in readers.items():
-                array = batch.column(batch.schema.get_field_index(name))
-                if isinstance(reader, ColumnReader) and not supported(array.type):
-                    array = as_strings(array)
-                reader.add(array)
-            done += batch.num_rows
-            if progress:
-                progress(done, rows)
-        return {name: reader.finish() for name, reader in readers.items()}, processes, skipped
+        return read_columns(file, new_reader, members, progress), processes, skipped
     except (pa.ArrowException, OSError) as error:
         raise _damaged(place, error) from None
-
-
-def _read_as(kind: pa.DataType) -> pa.DataType:
-    return kind if supported(kind) else pa.string()
-
-
-def _members(file: pq.ParquetFile, name: str) -> int | None:
-    """Returns an upper bound on a list column's members: the number of leaf values in all row groups."""
-    meta = file.metadata
-    if not meta.num_row_groups:
-        return 0
-    leaves = [i for i in range(meta.num_columns) if f"{meta.schema.column(i).path}.".startswith(f"{name}.")]
-    if len(leaves) != 1:
-        return None
-    return sum(int(meta.row_group(g).column(leaves[0]).num_values) for g in range(meta.num_row_groups))
 
 
 def _processes_of(file: pq.ParquetFile) -> list[str]:
@@ -345,7 +319,8 @@ def _handle_unsigned(schema: pa.Schema, data: dict[str, AnyColumn]) -> list[str]
         kind = schema.field(name).type
         if isinstance(column, ListColumn):
             if name != "vclock" and is_list(kind):
-                data[name] = replace(column, items=_exact_members(kind.value_type, column.items))
+                items = _exact_members(kind.value_type, column.items)
+                data[name] = ListColumn(column.stored_offsets, items, column.stored_valid)
         elif _overflowed(kind, column) and name in FIELD and FIELD[name].type is Type.INT:
             overflowing.append(name)
         else:

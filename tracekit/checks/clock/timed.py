@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.clock.convention import is_convention
-from tracekit.execution import Execution
+from tracekit.execution import Execution, transient
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.schema import Kind
@@ -79,6 +79,7 @@ class Timed:
         return np.flatnonzero(self.present & (self.before < 0))
 
 
+@transient
 def _every_event(execution: Execution) -> Timed:
     """Shared by all clocks that are recorded at every event but the faults."""
     return Timed.of(execution, execution.trace.kind != Kind.FAULT)

@@ -13,7 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.checks.raft.state import STATE
 from tracekit.checks.raft.view import Raft
-from tracekit.execution import Execution
+from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.rules.rule import Finding
 from tracekit.trace.columns import AnyColumn, Column
@@ -44,6 +44,7 @@ class Group:
     rows: Int64
 
 
+@transient
 def groups_of(execution: Execution) -> list[Group]:
     """The groups of a run, or none if it has fewer than two. A server's starts and crashes belong to all its groups."""
     trace = execution.trace

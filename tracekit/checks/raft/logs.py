@@ -38,6 +38,7 @@ from tracekit.rules.answers import MAYBE, NO, YES, Answers, equal, unless
 from tracekit.rules.facts import Facts
 from tracekit.rules.past import Past
 from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, packed_property
 from tracekit.trace.schema import Kind
 
 MAX_INDEX = 1 << 60
@@ -130,6 +131,9 @@ class Logs:
     floor: by position, the first index of the log that is recorded.
     """
 
+    log: Expanding[Int64] = Expanding()
+    floor: Expanding[Int64] = Expanding()
+
     def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
         self.loops = kernels("raft", work=len(raft.rows))
@@ -141,7 +145,7 @@ class Logs:
         log, floor = np.full(len(raft.rows), -1, raft.narrow), np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
         self.changed[at], log[at], floor[at] = True, states[:, LOG], states[:, FLOOR]
-        self.log, self.floor = raft.carry_forward(log, self.changed), raft.carry_forward(floor, self.changed)
+        self.log, self.floor = (in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor))
 
     # Entries
 
@@ -208,15 +212,19 @@ class Logs:
 
     # How far the rebuilt logs can be trusted
 
-    @cached_property
+    @property
     def ends(self) -> tuple[Int64, Int64]:
         """The index and term of the last entry, where an event records them or requests votes; -1 elsewhere."""
+        return expanded(self._ends[0]), expanded(self._ends[1])
+
+    @cached_property
+    def _ends(self) -> tuple[Int64 | Packed, Int64 | Packed]:
         raft = self.raft
         asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
         index, term = (_capped(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
         says, of = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
-        return np.where(asks, says, index), np.where(asks, of, term)
+        return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, of, term))
 
     @cached_property
     def _receipts_unrecorded_from(self) -> Int64:
@@ -301,14 +309,14 @@ class Logs:
         there: Bool = (np.minimum(*self.ends) >= 0) | self.changed | self.sure
         return there
 
-    @cached_property
+    @packed_property
     def last_index(self) -> Int64:
         """The index of the last entry as recorded, else as rebuilt; -1 if unknown."""
         recorded = self.ends[0]
         known = (recorded >= 0) | self.changed
         return self.raft.carry_forward(np.where(recorded >= 0, recorded, self.index_of(self.log)), known)
 
-    @cached_property
+    @packed_property
     def last_term(self) -> Int64:
         """The term of the last entry; 0 for an empty log, -1 if unknown."""
         recorded, index = self.ends[1], self.last_index

@@ -18,6 +18,7 @@ from tracekit.rules.answers import MAYBE, NO, YES, Answers, answer, majority
 from tracekit.rules.facts import Facts
 from tracekit.rules.fields import is_recorded
 from tracekit.trace.columns import Column
+from tracekit.trace.packed import Expanding, in_runs
 
 
 class Configuration(NamedTuple):
@@ -78,6 +79,8 @@ class Members:
     assumed: whether the voters are not recorded, so that every process that runs Raft is assumed to vote.
     """
 
+    used: Expanding[Int64] = Expanding()
+
     def __init__(self, logs: Logs) -> None:
         raft = logs.raft
         self.raft, self.logs = raft, logs
@@ -96,7 +99,7 @@ class Members:
             lost = isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0]) | self.logs.stale
             used = raft.carry_forward(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
             silent = ~isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
-            self.used = np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow)
+            self.used = in_runs(np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow))
 
     def _code(self, configuration: Configuration) -> int:
         """The code of a configuration, which is added to `known` if new; 0 if it has no voters."""

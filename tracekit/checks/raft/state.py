@@ -15,6 +15,7 @@ from tracekit.execution import Execution
 from tracekit.rules.facts import Facts
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
+from tracekit.trace.packed import packed_property
 from tracekit.trace.schema import Kind
 
 NOBODY = NO_ROLE = -2
@@ -98,7 +99,7 @@ class ServerStates(Timeline):
         for name, column in self.trace.columns.items():
             data = column.items if isinstance(column, ListColumn) else column
             if name.startswith("raft.") and isinstance(data, Column) and len(data):
-                largest = max(largest, len(data), data.values.max(), -float(data.values.min()))
+                largest = max(largest, len(data), data.magnitude())
         return np.int32 if largest < 2**29 else np.int64
 
     @cached_property
@@ -113,7 +114,7 @@ class ServerStates(Timeline):
         crash: Bool = self.kind(Kind.CRASH) | self.named("raft.crash")
         return crash
 
-    @cached_property
+    @packed_property
     def term(self) -> Int64:
         """The current term.
 
@@ -127,19 +128,19 @@ class ServerStates(Timeline):
         another = isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~goes_on
         return self.carry_forward(np.where(another, -1, recorded), another | (recorded >= 0))
 
-    @cached_property
+    @packed_property
     def _received_terms(self) -> Int64:
         """The highest term that the process has seen in a message so far; -1 if none."""
         announced = self.kind(Kind.RECEIVE) & ~self.named("raft.pre_vote", "raft.pre_vote_response")
         return self.running_max(np.where(announced, self.numbers("raft.message_term"), -1))
 
-    @cached_property
+    @packed_property
     def commit(self) -> Int64:
         """The commit index."""
         commit = self.numbers("raft.commit")
         return self.carry_forward(np.where(self.crash, -1, commit), (commit != -1) | self.restart | self.crash)
 
-    @cached_property
+    @packed_property
     def known_commit(self) -> Int64:
         """The commit index, raised to cover what the process has applied or announced to its followers."""
         announced = np.where(self.kind(Kind.SEND), self.numbers("raft.message_commit"), -1)
@@ -156,7 +157,7 @@ class ServerStates(Timeline):
         records = [self.assumed_whole.records(rises & role)[self.process] for role in (self.leads, ~self.leads)]
         return self.present("raft.commit") | np.where(self.leads, *records)
 
-    @cached_property
+    @packed_property
     def vote(self) -> Int64:
         """Whom the process voted for in its term, or `NOBODY`. A new term begins without a vote."""
         vote = self.texts("raft.vote", lambda name: self.codes.get(name, NOBODY))
