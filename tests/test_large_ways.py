@@ -10,7 +10,7 @@ from tracekit import analysis, request
 from tracekit.base import arrays as sets
 from tracekit.base import threads
 from tracekit.registry import check_names, checks
-from tracekit.trace import parquet
+from tracekit.trace import packed, row_groups
 
 SAMPLES = sorted((Path(__file__).parents[1] / "sample_traces").glob("*.parquet"))
 
@@ -20,13 +20,18 @@ def findings(path: Path) -> list[Any]:
 
 
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.stem)
-def test_all_checks_imported_keys_packed_batches_read_ahead(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_checks_imported_keys_and_columns_packed_and_read_in_parallel(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     usual = findings(path)
     monkeypatch.setattr(request, "checks_about", lambda topics: checks())
     monkeypatch.setattr(sets, "MANY", 1)
     monkeypatch.setattr(threads, "MIN_SLICE", 7)
     monkeypatch.setattr(os, "cpu_count", lambda: 3)
-    monkeypatch.setattr(parquet, "BATCH", 61)
+    monkeypatch.setattr(row_groups, "BATCH", 61)
+    monkeypatch.setattr(row_groups, "TEXT_BATCH", 611)
+    for module in (packed, row_groups, analysis):
+        monkeypatch.setattr(module, "MIN_PACKED", 1)
     assert findings(path) == usual
 
 

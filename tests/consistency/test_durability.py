@@ -14,6 +14,7 @@ from tracekit.base.statements import Why, code_of
 from tracekit.consistency import durability
 from tracekit.history.canonical import json_text
 from tracekit.history.models import Values
+from tracekit.history.models.texts import Texts
 from tracekit.results import Verdict
 
 ELEMENTS: list[Any] = [1, -20, "a", "", "a,b", '","', 'x"', "\\", [1, 2], {"a": "b"}, True, 1.5, ",", "é"]
@@ -23,7 +24,7 @@ def test_the_members_of_a_list_are_those_that_parsing_finds() -> None:
     rng = random.Random(1)
     for _ in range(2000):
         members = rng.choices(ELEMENTS[: rng.randint(1, len(ELEMENTS))][-rng.randint(1, 6) :], k=rng.randint(0, 3))
-        assert Values(["null", json_text(members)]).members(1) == [json_text(member) for member in members]
+        assert Values(Texts(["null", json_text(members)])).members(1) == [json_text(member) for member in members]
 
 
 def test_a_final_read_must_have_what_was_acknowledged_or_read_before() -> None:

@@ -49,17 +49,6 @@ class Task(Generic[R]):
         return self._result
 
 
-def prefetch(items: Iterator[T]) -> Iterator[T]:
-    """Yields the items, none of which may be None. A thread produces the next one while the caller works."""
-    from concurrent.futures import ThreadPoolExecutor  # joins its thread before the caller closes the source
-
-    with ThreadPoolExecutor(1) as pool:
-        coming = pool.submit(next, items, None)
-        while (item := coming.result()) is not None:
-            coming = pool.submit(next, items, None)
-            yield item
-
-
 def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
     """Applies the function to each item, on all processors."""
     if len(items) < 2:

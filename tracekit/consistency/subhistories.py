@@ -74,7 +74,9 @@ class Subhistories:
 def split_by_key(history: History) -> Subhistories:
     """Splits a history by key. O(m log m) at worst."""
     actions, (key, names) = history.actions, history.keys
-    subhistories = Subhistories(history, actions, key[actions.operation], names, np.full(len(names), actions.initial))
+    # Zeros that are never written take no memory.
+    key = key[actions.operation] if len(names) > 1 else np.zeros(len(actions.operation), np.int64)
+    subhistories = Subhistories(history, actions, key, names, np.full(len(names), actions.initial))
     any_initial = history.choice is not None and history.choice.initial == "any" and actions.calls is None
     return (
         replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))

@@ -129,7 +129,8 @@ class Operations:
     @cached_property
     def row(self) -> Int64:
         """Shape (m,): the invocation's row, or the completion's where there is no invocation."""
-        return np.where(self.invoke >= 0, self.invoke, self.completion)
+        is_invoked = self.invoke >= 0
+        return self.invoke if is_invoked.all() else np.where(is_invoked, self.invoke, self.completion)
 
     @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:

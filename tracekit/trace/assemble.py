@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, union
+from tracekit.base.threads import parallel_map, slices
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
@@ -288,13 +289,13 @@ def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log:
             changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
     vclock = columns.get("vclock")
     if isinstance(vclock, ListColumn) and isinstance(vclock.items, Column):
-        lengths = np.diff(vclock.offsets)
-        long = log.fields(
-            lengths > components, "a vector clock has more entries than there are processes", vclock, "vclock"
-        )
+        offsets, values, long = vclock.offsets, vclock.items.values, np.empty(len(vclock), np.bool_)
+        for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
+            long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
+        log.fields(long, "a vector clock has more entries than there are processes", vclock, "vclock")
         negative = np.zeros(len(vclock), np.bool_)
-        values = vclock.items.values
-        wrong = np.flatnonzero(values < 0) if values.min(initial=0) < 0 else np.empty(0, np.int64)
+        lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
+        wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)
         if vclock.items.valid is not None:
             wrong = union(wrong, np.flatnonzero(~vclock.items.valid))
         if len(wrong):

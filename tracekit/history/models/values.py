@@ -16,6 +16,7 @@ import orjson
 from tracekit.base.arrays import Bool, Bytes, Int64, factorize, unique
 from tracekit.base.immutable import immutable
 from tracekit.history.canonical import json_text
+from tracekit.history.models.texts import Texts
 from tracekit.history.operations import Operations
 from tracekit.trace.columns import Column
 
@@ -91,7 +92,7 @@ class Values:
     unseen: once it is needed, the one code for all strings that are not a prefix of a demanded one.
     """
 
-    texts: list[str]
+    texts: Texts
     numbers: Sequence[int] | Int64 | None = None
     demanded: Int64 | None = None
     other: str | None = None
@@ -108,11 +109,7 @@ class Values:
     @cached_property
     def encoded(self) -> tuple[Bytes, Int64]:
         """The `texts` so far in UTF-8, and the offset of each one and of their end."""
-        whole = "".join(self.texts)
-        data = whole.encode(errors="surrogatepass")
-        parts = self.texts if len(data) == len(whole) else [text.encode(errors="surrogatepass") for text in self.texts]
-        sizes = np.fromiter(map(len, parts), np.int64, len(parts))
-        return np.frombuffer(data, np.uint8), np.append(0, np.cumsum(sizes))
+        return self.texts.encode()
 
     def text(self, code: int) -> str:
         """Formats a value for a sentence: ``3``, ``"x"`` or ``nil``."""
@@ -150,7 +147,7 @@ class Values:
     def find(self, *texts: str) -> list[int]:
         """The codes of those canonical JSON strings that occur."""
         if self.numbers is None:
-            return [self.texts.index(text) for text in texts if text in self.texts]
+            return [code for text in texts for code in self.texts.positions(text)[:1]]
         wanted = [int(text) for text in texts if text.lstrip("-").isdecimal()]
         if isinstance(self.numbers, range):
             return [number + 1 for number in wanted if number in self.numbers]
@@ -160,7 +157,7 @@ class Values:
         """The same codes in a dictionary to which any value can be added."""
         if self.numbers is None:
             return self
-        return Values(["null", *map(str, self.numbers)])
+        return Values(Texts(["null", *map(str, self.numbers)]))
 
     def with_text(self, text: str) -> tuple[Values, int]:
         """A dictionary that also has one more value, and the code of that value."""
@@ -248,13 +245,13 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
     n = len(operations)
     invoked, returned = operations.invoked, operations.returned
     if invoked is None or returned is None:
-        return np.zeros(n, np.int64), np.zeros(n, np.int64), Values(["null"])
+        return np.zeros(n, np.int64), np.zeros(n, np.int64), Values(Texts(["null"]))
     if invoked.texts is not None:
-        texts = ["null", *invoked.texts.to_pylist()]
+        texts = Texts(["null"], invoked.texts)
         # A recorder may write the string null, which means the same as no value.
-        null = texts.index("null", 1) if texts.count("null") > 1 else -1
-        first, second = (np.where(c.present, c.values + 1, ABSENT).astype(np.int64) for c in (invoked, returned))
-        first[first == null], second[second == null] = ABSENT, ABSENT
+        first, second = ((column.values.astype(np.int64) + 1) * column.present for column in (invoked, returned))
+        for null in texts.positions("null")[1:2]:
+            first[first == null], second[second == null] = ABSENT, ABSENT
         return first, second, Values(texts)
     return _coded_numbers(invoked, returned)
 
@@ -266,9 +263,9 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
     if low >= 0 and 0 <= high < 8 * len(invoked):
         # Small numbers serve as their own codes, because sorting a million of them costs more than the whole check.
         first, second = ((column.values + 1) * column.present for column in columns)
-        return first, second, Values(["null"], range(high + 1))
+        return first, second, Values(Texts(["null"]), range(high + 1))
     present = np.concatenate([invoked.present, returned.present])
     numbers, of = factorize(np.concatenate([invoked.values, returned.values])[present])
     codes = np.zeros(len(present), np.int64)
     codes[present] = of + 1
-    return codes[: len(invoked)], codes[len(invoked) :], Values(["null"], numbers)
+    return codes[: len(invoked)], codes[len(invoked) :], Values(Texts(["null"]), numbers)
