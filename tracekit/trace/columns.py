@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from pyarrow._compute import MatchSubstringOptions, call_function
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.threads import parallel_map, slices
 from tracekit.trace.packed import Expanding, Packed, expanded, in_runs, indices
 
 
@@ -456,7 +457,11 @@ def _bits(array: pa.Array, buffer: int) -> Bool:
 
 def matching(texts: pa.Array, pattern: str) -> Bool:
     """Returns which strings contain a match of an RE2 expression. O(characters)."""
-    return numbers_of(call_function("match_substring_regex", [texts], MatchSubstringOptions(pattern)))
+
+    def search(part: slice) -> Bool:
+        return numbers_of(call_function("match_substring_regex", [texts[part]], MatchSubstringOptions(pattern)))
+
+    return np.concatenate(parallel_map(search, slices(len(texts))))
 
 
 def is_text(kind: pa.DataType) -> bool:

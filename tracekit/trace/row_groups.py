@@ -22,7 +22,7 @@ from tracekit.trace.vectors import NamedClocks
 BATCH = 1 << 16
 """Rows read at once. Small batches let Arrow reuse its memory, and touching new pages is the slowest part."""
 TEXT_BATCH = 1 << 20
-"""The same for strings. Arrow copies the row group's whole dictionary into every batch."""
+"""The same for many different strings. Arrow copies the row group's whole dictionary into every batch."""
 MIN_PART = 1 << 18
 """Small row groups are read together until they have this many rows."""
 WIDE = 12
@@ -119,11 +119,19 @@ def _divide(sizes: Sequence[int]) -> list[range]:
     return [range(*ends) for ends in pairwise([*starts, len(sizes)])]
 
 
+def _stored_bytes(meta: pq.FileMetaData, name: str, groups: range) -> int:
+    """Returns the uncompressed size of a column of scalars in some row groups."""
+    leaves = [leaf for leaf in range(meta.num_columns) if meta.schema.column(leaf).path == name]
+    return sum(meta.row_group(group).column(leaf).total_uncompressed_size for group in groups for leaf in leaves)
+
+
 def _read_groups(
     file: pq.ParquetFile, name: str, groups: range, reader: Reader, first: int, count: int, room: range | None
 ) -> None:
     """Reads row groups of one column into `count` rows from `first` on, and the members of its lists into `room`."""
-    size = TEXT_BATCH if isinstance(reader, ColumnReader) and reader.text else BATCH
+    is_text = isinstance(reader, ColumnReader) and reader.text and count > BATCH
+    # Codes into a small dictionary take under two bytes a row.
+    size = TEXT_BATCH if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count else BATCH
     row, member = first, 0 if room is None else room.start
     for batch in file.iter_batches(batch_size=size, row_groups=list(groups), columns=[name], use_threads=False):
         array = batch.column(batch.schema.get_field_index(name))

@@ -22,6 +22,8 @@ from tracekit.trace.columns import Column
 
 ABSENT = 0
 """The code of a missing value: nil, null, or an absent key."""
+BLOCK = 1 << 18
+"""Bytes that are scanned at once. Temporary arrays of this size stay in the processor's cache."""
 
 
 class Record(dict[str, Any]):
@@ -222,7 +224,10 @@ class Values:
     def _strings(self) -> Bool:
         """Which of the `texts` so far are strings. Only those with escapes or stray quotes are parsed."""
         data, offsets = self.encoded
-        special = np.flatnonzero((data == ord('"')) | (data == ord("\\")) | (data < ord(" ")))
+        blocks = ((start, data[start : start + BLOCK]) for start in range(0, len(data), BLOCK))
+        special = np.concatenate(
+            [at + np.flatnonzero((part == ord('"')) | (part == ord("\\")) | (part < ord(" "))) for at, part in blocks]
+        )
         last = len(data) - 1
         quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (data[offsets[1:] - 1] == ord('"'))
         for code in np.flatnonzero(quoted & (np.diff(np.searchsorted(special, offsets)) != 2)).tolist():
