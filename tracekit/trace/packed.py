@@ -6,6 +6,7 @@ Most fields of a protocol are small numbers that few events record. In full they
 from __future__ import annotations
 
 import weakref
+from bisect import bisect_right
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar, cast
 
@@ -38,7 +39,8 @@ class Packed:
         self, length: int, dtype: np.dtype[Any], cells: NDArray[Any], rows: NDArray[Any] | None, fill: int | None = 0
     ) -> None:
         self.length, self.dtype, self.cells, self.rows, self.fill = length, dtype, narrowed(cells), rows, fill
-        self._expansions = 0
+        self._rows = None if rows is None else rows.data  # `bisect` searches it much faster than NumPy would.
+        self._fill, self._expansions = dtype.type(fill or 0), 0
         self._latest: weakref.ref[NDArray[Any]] | None = None
         self._kept: NDArray[Any] | None = None
 
@@ -50,13 +52,13 @@ class Packed:
 
     def __getitem__(self, row: int) -> Any:
         """Returns one cell. O(log n)."""
-        row = range(self.length)[row]
-        if self.rows is None:
-            return self.dtype.type(self.cells[row])
-        # NumPy would widen all the rows to compare them with a Python integer.
-        at = int(self.rows.searchsorted(self.rows.dtype.type(row), "right")) - 1
-        is_stored = self.fill is None or (at >= 0 and self.rows[at] == row)
-        return self.dtype.type(self.cells[at] if is_stored else self.fill)
+        if not 0 <= row < self.length:
+            row = range(self.length)[row]
+        if self._rows is None:
+            return self.dtype.type(self.cells.item(row))
+        at = bisect_right(self._rows, int(row)) - 1
+        is_stored = self.fill is None or (at >= 0 and self._rows[at] == row)
+        return self.dtype.type(self.cells.item(at)) if is_stored else self._fill
 
     def expand(self) -> NDArray[Any]:
         """Returns the full array, which all its current users share. O(n)."""
