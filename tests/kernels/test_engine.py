@@ -57,15 +57,15 @@ def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() ->
 LATER = """
 import sys, numpy as np
 from tracekit.kernels.engine import kernels
-rows = np.empty(3, np.int64)
-kernels("order", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), np.zeros(3, np.int64), rows)  # it allocates
-print(*rows, "tracekit.kernels.compiled.translator" in sys.modules)
+starts = np.zeros(3, np.int64)
+kernels("order", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), starts)  # it allocates
+print(*starts, "tracekit.kernels.compiled.translator" in sys.modules)
 """
 
 
 def test_a_later_run_loads_what_the_first_has_compiled() -> None:
     runs = [subprocess.check_output([sys.executable, "-c", LATER], text=True).strip() for _ in range(2)]
-    assert runs == ["1 0 2 True", "1 0 2 False"]
+    assert runs == ["0 1 3 True", "0 1 3 False"]
 
 
 @pytest.mark.parametrize("kept", [0, 40, -1])

@@ -63,28 +63,31 @@ def pair_in_turn(
 
 
 @kernel
-def program_order(process: Int32, seq: Int64, starts_out: Int64, rows_out: Int64) -> int:
-    """Groups the rows by process, keeping file order, and reports how that order relates to seq.
+def program_order(process: Int32, seq: Int64, starts_out: Int64) -> int:
+    """Finds where each process begins if rows are grouped by process, and reports how file order relates to seq.
 
     Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1, 2, ..., and IN_ORDER
     otherwise. starts_out: shape (processes + 1,), zero on entry.
     """
-    for row in range(len(process)):
-        starts_out[process[row] + 1] += 1
-    for p in range(len(starts_out) - 1):
-        starts_out[p + 1] += starts_out[p]
-    cursor = starts_out[:-1].copy()
-    status = COUNTED
+    latest, status = np.zeros(len(starts_out), np.int64), COUNTED
     for row in range(len(process)):
         p = process[row]
-        place = cursor[p]
-        rows_out[place] = row
-        cursor[p] = place + 1
-        if seq[row] != place - starts_out[p] and status == COUNTED:
+        if seq[row] != starts_out[p + 1] and status == COUNTED:
             status = IN_ORDER
-        if place > starts_out[p] and seq[row] < seq[rows_out[place - 1]]:
+        if starts_out[p + 1] and seq[row] < latest[p]:
             status = OUT_OF_ORDER
+        latest[p] = seq[row]
+        starts_out[p + 1] += 1
+    for p in range(len(starts_out) - 1):
+        starts_out[p + 1] += starts_out[p]
     return status
+
+
+@kernel
+def rows_in_order(process: Int32, starts: Int64, index: Int64, rows_out: Int64) -> None:
+    """Sorts the rows by process, and by their index within it."""
+    for row in range(len(process)):
+        rows_out[starts[process[row]] + index[row]] = row
 
 
 @kernel

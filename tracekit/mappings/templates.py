@@ -10,10 +10,10 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import parallel_map
-from tracekit.formats.captures import SLICE
+from tracekit.formats.captures import SLICE, bytes_of
 from tracekit.formats.expressions import compile_expression
 from tracekit.formats.values import Values
 from tracekit.mappings.patterns import Pattern
@@ -66,7 +66,15 @@ def _extract(expression: Pattern, texts: pa.Array) -> list[pa.Array]:
     if not len(texts):
         return [texts] * len(expression.groups)
     groups = expression.extract(texts).flatten()
-    return [pc.if_else(pc.equal(group, ""), None, pc.utf8_trim(group, "\"'")) for group in groups]
+    return list((parallel_map if len(texts) > SLICE else map)(_unquoted, groups))
+
+
+def _unquoted(group: pa.Array) -> pa.Array:
+    text, offsets = bytes_of(group)
+    filled = offsets[:-1] < offsets[1:]
+    if filled.all() and not isin(text, list(b"\"'")).any():
+        return group
+    return pc.if_else(pa.array(filled), pc.utf8_trim(group, "\"'"), None)
 
 
 def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str, Values]:
@@ -76,7 +84,7 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
     for template in templates:
         fits = template.expression.found_in(unfitted) if len(left) else np.zeros(0, np.bool_)
-        fitted = unfitted.filter(pa.array(fits)) if fits.any() else unfitted[:0]
+        fitted = unfitted if fits.all() else unfitted.filter(pa.array(fits)) if fits.any() else unfitted[:0]
         if template.meaning:
             parts[MEANING].append((left[fits], pa.repeat(template.meaning, len(fitted))))
         if names := template.expression.groups:

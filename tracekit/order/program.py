@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cached_property
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -21,14 +23,14 @@ class ProgramOrder:
 
     Attributes
     ----------
-    rows: int64, shape (n,): the rows sorted by process, then by seq. Equal seqs keep their file order.
+    process: shape (n,): the process of each row.
     starts: int64, shape (processes + 1,): process p has ``rows[starts[p]:starts[p + 1]]``.
     index: int64, shape (n,): the position of each row within its process, from 0.
     in_file_order: whether the file lists each process's events in program order.
     counted: whether every seq equals its position, so that none is missing or used twice.
     """
 
-    rows: NDArray[np.int64]
+    process: NDArray[np.int32]
     starts: NDArray[np.int64]
     index: NDArray[np.int64]
     in_file_order: bool = False
@@ -38,17 +40,24 @@ class ProgramOrder:
     def of(cls, trace: Trace) -> ProgramOrder:
         """Sorts the events. O(n) if each process's rows are already in order, else O(n log n)."""
         n, processes = len(trace), len(trace.processes)
-        rows, starts = np.empty(n, np.int64), np.zeros(processes + 1, np.int64)
+        starts = np.zeros(processes + 1, np.int64)
         loops = kernels("order", work=n)
-        status = loops.program_order(trace.process, trace.seq, starts, rows)
+        status = loops.program_order(trace.process, trace.seq, starts)
         if status == loops.COUNTED:
-            return cls(rows, starts, trace.seq, in_file_order=True, counted=True)
+            return cls(trace.process, starts, trace.seq, in_file_order=True, counted=True)
         if status == loops.IN_ORDER:
-            return cls(rows, starts, file_order(trace.process, processes), in_file_order=True)
+            return cls(trace.process, starts, file_order(trace.process, processes), in_file_order=True)
         rows = order_by(trace.process, trace.seq).astype(np.int64, copy=False)
         index = np.empty(n, np.int64)
         index[rows] = np.arange(n) - np.repeat(starts[:-1], np.diff(starts))
-        return cls(rows, starts, index, counted=bool((index == trace.seq).all()))
+        return cls(trace.process, starts, index, counted=bool((index == trace.seq).all()))
+
+    @cached_property
+    def rows(self) -> NDArray[np.int64]:
+        """int64, shape (n,): the rows sorted by process, then by seq. Equal seqs keep their file order."""
+        rows = np.empty(len(self.process), np.int64)
+        kernels("order", work=len(rows)).rows_in_order(self.process, self.starts, self.index, rows)
+        return rows
 
     @property
     def walk(self) -> NDArray[np.int64]:
@@ -56,7 +65,7 @@ class ProgramOrder:
 
         File order is several times faster, because it reads memory sequentially.
         """
-        return self.rows[:0] if self.in_file_order else self.rows
+        return np.empty(0, np.int64) if self.in_file_order else self.rows
 
     def last_of(self, process: NDArray[np.int32], chosen: NDArray[np.bool_]) -> Chosen:
         """Sorts the chosen events in program order, and finds the last one at or before each event. O(n).
@@ -79,7 +88,7 @@ class ProgramOrder:
         Faults do not count.
         """
         if self.counted:
-            return self.rows[:0]
+            return np.empty(0, np.int64)
         rows = self.rows[self.steps(trace) > 1]
         return np.sort(rows[trace.kind[rows] != Kind.FAULT])
 
@@ -89,7 +98,7 @@ class ProgramOrder:
         O(n).
         """
         if self.counted:
-            return self.rows[:0]
+            return np.empty(0, np.int64)
         after, before = self.rows[1:], self.rows[:-1]
         rows = after[(trace.process[after] == trace.process[before]) & (trace.seq[after] == trace.seq[before])]
         return np.sort(rows[trace.kind[rows] != Kind.FAULT])

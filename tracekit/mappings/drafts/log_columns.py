@@ -176,15 +176,15 @@ class LogColumns:
         least: one of these meanings must occur.
         share: the share of the column's values that must be known. If it is 0, a fifth of all rows must be.
         """
-        best, most = None, (0 if share else len(self.table) // 5, len(table))
+        best, most = None, (0 if share else len(self.table) // 5, True)
         for path in self.free():
             there = self.words(path)
             known = {word: number for word, number in there.items() if meaning(word, table)}
             number = sum(known.values())
-            meanings = {meaning(word, table) for word in known}
-            # A logger named StoreClient is on every line too, but has only one meaning.
-            if meanings & set(least) and number >= share * there.total() and (number, len(meanings)) > most:
-                best, most = path, (number, len(meanings))
+            fits = {meaning(word, table) for word in known} & set(least) and number >= share * there.total()
+            # A logger named StoreClient is on every line too, but never changes.
+            if fits and (number, len(there) > 1) > most:
+                best, most = path, (number, len(there) > 1)
         return best
 
     def take(self, path: PathT) -> PathT:

@@ -134,12 +134,14 @@ def elements_of(subhistories: Subhistories) -> Elements:
     key, run = subhistories.key, kernels("containers", work=4 * len(subhistories.key))
     seen, table = np.empty(len(key), np.int32), np.zeros(len(calls.values), np.int32)
     run.find_inserts(order_by(key), key, inserting, calls.given, calls.answered, table, seen)
+    del table
     matched = seen >= 0
     # An insert that never completed and that nobody saw need not have happened.
     happened = inserting & (subhistories.actions.end != NEVER)
     happened[seen[matched]] = True
     inserts, number = np.flatnonzero(happened).astype(np.int32), np.cumsum(happened, dtype=np.int32) - 1
     seen = np.where(matched, number[seen], np.where(happened, number, -1))
+    del number, happened
     sightings = np.full((3, len(inserts)), -1, np.int32)
     run.find_sightings(seen, inserting, removing, line.start, line.end, sightings)
     remove, first, last = sightings

@@ -31,7 +31,9 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     """
     m, keys = len(elements), len(elements.subhistories)
     bounds = np.stack([elements.enter[:, 0], elements.enter[:, 1], elements.leave[:, 0], elements.first_seen])
-    sorted_by = np.stack([order_by(bound).astype(np.int32) for bound in bounds])
+    sorted_by = np.empty(bounds.shape, np.int32)
+    for row, bound in zip(sorted_by, bounds, strict=True):
+        row[:] = order_by(bound)
     order, stuck = np.zeros(m, np.int32), np.full((keys, 3), -1, np.int64)
     run = kernels("containers", work=8 * m * scale)
     placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int8), order, stuck)
