@@ -124,3 +124,10 @@ def test_only_transient_results_are_released():
     for _ in range(2):
         execution.derive(kept), execution.derive(dropped), execution.release()
     assert calls == ["kept", "dropped", "dropped"]
+
+
+def test_a_change_to_a_packed_column_is_refused_instead_of_lost() -> None:
+    column = pack(Column(np.arange(100), np.arange(100) == 7), narrow=True)
+    with pytest.raises(ValueError, match="read-only"):
+        column.values[7] = 0
+    assert column.at(7) == 7

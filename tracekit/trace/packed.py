@@ -61,10 +61,11 @@ class Packed:
         return self.dtype.type(self.cells.item(at)) if is_stored else self._fill
 
     def expand(self) -> NDArray[Any]:
-        """Returns the full array, which all its current users share. O(n)."""
+        """Returns the full array, which is read-only and shared by all its current users. O(n)."""
         array = self._latest() if self._latest else None
         if array is None:
             array = self.cells.astype(self.dtype) if self.rows is None else self._spread(self.rows, self.dtype)
+            array.flags.writeable = False  # A change would be lost without a word.
             self._latest = weakref.ref(array)
             self._expansions += 1
             self._kept = array if self._expansions >= MAX_EXPANSIONS else None
