@@ -23,6 +23,8 @@ class ErrorKind(StrEnum):
     EMPTY_FILE = "empty-file"
     ALL_IGNORED = "all-lines-ignored"
     """The mapping ignores every line, as it does in the log of an idle process."""
+    NOT_IN_PIECES = "not-in-pieces"
+    """The log can only be read as a whole."""
 
 
 class TracekitError(Exception):
