@@ -64,18 +64,23 @@ def analyze(
     digest = Task(lambda: execution.trace.digest)  # A large text takes a while to hash.
     results, not_checked = _judge(request, execution, progress)
     results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
-    results = sorted(results, key=lambda result: result.check)
-    results = require_examined(request, results, execution)
+    result = conclude(request, execution, results, not_checked, digest.result())
+    return replace(result, seconds=time.perf_counter() - started, command=command)
+
+
+def conclude(
+    request: Request, execution: Execution, results: Sequence[CheckResult], not_checked: tuple[str, ...], digest: str
+) -> Result:
+    """Collects the weighed results of the checks into that of the run."""
+    results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     return Result(
-        trace=_summarize(execution.trace, digest.result()),
-        checks=tuple(replace(result, rests_on=_frozen(result.rests_on)) for result in results),
-        rests_on=_frozen(_rests_on(execution, results)),
+        trace=_summarize(execution.trace, digest),
+        checks=tuple(replace(result, rests_on=frozen(result.rests_on)) for result in results),
+        rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,
         ladder=ladder.summary(results),
         broken_assumptions=_broken_assumptions(execution.trace.run, results),
-        seconds=time.perf_counter() - started,
         tool=TOOL,
-        command=command,
         again=execution.trace.run.command,
         notes=execution.trace.notes,
     )
@@ -89,24 +94,19 @@ def _judge(
     only: leave out all other checks.
     """
     applicable = request.applicable(execution)
-    required = {name for name, candidate in applicable.items() if request.requires(candidate, execution)}
-    chosen = {n: c for n, c in applicable.items() if request.everything or n in required or not request.asked}
+    chosen, required = request.choose(applicable, execution)
     if only is not None:
         chosen = {name: candidate for name, candidate in chosen.items() if name in only}
     spare_s = float("inf") if request.everything else effort.allowance(required, execution)
-    by_name, skipped = _run_checks(chosen, execution, required, request.asked, spare_s, progress)
-    unknown = {name for name, result in by_name.items() if result.verdict is Verdict.UNKNOWN} - request.named
-    required -= {name for name in unknown if execution.trace.run.may_not_decide(name)}
-    for name in required & by_name.keys():
-        by_name[name] = replace(by_name[name], rests_on=(*by_name[name].rests_on, *request.guesses(name, execution)))
-    results = [replace(result, check=name, required=name in required) for name, result in by_name.items()]
-    return results, _not_checked(applicable, execution, skipped, len(applicable) - len(chosen))
+    by_name, skipped = run_checks(chosen, execution, required, request.asked, spare_s, progress)
+    results = request.label(by_name, required, execution)
+    return results, describe_unchecked(applicable, execution, skipped, len(applicable) - len(chosen))
 
 
-def _run_checks(
+def run_checks(
     applicable: Mapping[str, Check],
     execution: Execution,
-    required: set[str],
+    required: Collection[str],
     asked: Collection[str],
     spare_s: float,
     progress: Progress | None,
@@ -134,7 +134,7 @@ def _run_checks(
             skipped.append(name)
         else:
             spare_s -= cost
-            if applicable[name].family != family and len(execution.trace) >= MIN_PACKED:
+            if family not in ("", applicable[name].family) and len(execution.trace) >= MIN_PACKED:
                 execution.release()
             family = applicable[name].family
             try:
@@ -220,18 +220,20 @@ def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str
     return tuple(dict.fromkeys(assumptions))
 
 
-def _frozen(assumptions: Sequence[str]) -> tuple[str, ...]:
+def frozen(assumptions: Sequence[str]) -> tuple[str, ...]:
     """A result must not keep the input alive through the alternatives of its guesses."""
     return tuple(one.frozen() if isinstance(one, Guess) else one for one in assumptions)
 
 
 def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     trace = execution.trace
-    if "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any()):
+    if trace.outline is None and ("vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())):
         yield Statement(Assumed.ORDER, execution.happens_before.words)
     gaps = execution.derive(Gaps)
     if jumps := len(gaps.rows_after_gap):
         yield Statement(Assumed.COVERAGE, f"gaps in seq, where events were not recorded: {jumps:,}")
+    elif trace.outline and (jumps := sum(trace.outline.missing.values())):
+        yield Statement(Assumed.COVERAGE, f"gaps in seq: {count(jumps, 'event')} not recorded")
     if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
         whole = f"coverage: the recording is whole{' otherwise' if jumps else ''}"
         yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
@@ -251,9 +253,10 @@ def _broken_assumptions(run: Run, results: Sequence[CheckResult]) -> tuple[str, 
     return tuple(dict.fromkeys([*declared, *(one for result in results for one in result.broken_assumptions)]))
 
 
-def _not_checked(
+def describe_unchecked(
     applicable: Mapping[str, Check], execution: Execution, skipped: Sequence[str], unasked: int
 ) -> tuple[str, ...]:
+    """Phrases for what was not checked. skipped: too expensive. unasked: how many checks nobody asked for."""
     families = {c.family for c in applicable.values()} | {"predicate"}  # predicates need no events of their own
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []

@@ -59,6 +59,10 @@ class TracekitError(Exception):
         self.help = help
         self.kind = kind
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """Lets the error travel from a worker to its client."""
+        return TracekitError, (self.code, self.summary), vars(self)
+
     def __str__(self) -> str:
         lines = [f"error[{self.code}]: {self.summary}"]
         for label, text in (("at", self.at), ("found", self.found), ("want", self.want), ("help", self.help)):

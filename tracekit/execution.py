@@ -26,6 +26,7 @@ from tracekit.trace.trace import Trace
 from tracekit.vocabulary import describe, domain_fields
 
 if TYPE_CHECKING:
+    from tracekit.base.arrays import Bool
     from tracekit.monitors.loading import MonitorSource
 
 T = TypeVar("T")
@@ -119,6 +120,10 @@ class Execution:
     ----------
     trace: the recorded events. If the model names a transactional workload, its calls are restated as transactions.
     options: the caller's settings.
+
+    Attributes
+    ----------
+    deferred: in a part of a larger run, the rows at which another part judges what cannot be decided here.
     """
 
     def __init__(self, trace: Trace, options: Options | None = None) -> None:
@@ -128,6 +133,7 @@ class Execution:
         if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
             trace = fold_call_names(trace, model)
         self.trace, self.workload = restate_workload(trace, named), workload_named(named)
+        self.deferred: Bool | None = None
         self._derived: dict[Callable[..., Any], Any] = {}
 
     @cached_property

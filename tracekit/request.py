@@ -68,6 +68,21 @@ class Request:
                 applicable |= on_request(asked, execution)
         return applicable
 
+    def choose(self, applicable: Mapping[str, Check], execution: Execution) -> tuple[dict[str, Check], set[str]]:
+        """The checks to run, and the names of those that decide."""
+        required = {name for name, candidate in applicable.items() if self.requires(candidate, execution)}
+        return {n: c for n, c in applicable.items() if self.everything or n in required or not self.asked}, required
+
+    def label(self, results: Mapping[str, CheckResult], required: Set[str], execution: Execution) -> list[CheckResult]:
+        """Gives each result its name, and says whether it decides and what that rests on."""
+        labelled = []
+        for name, result in results.items():
+            is_excused = result.verdict is Verdict.UNKNOWN and execution.trace.run.may_not_decide(name)
+            decides = name in required and (name in self.named or not is_excused)
+            guesses = self.guesses(name, execution) if decides else ()
+            labelled.append(replace(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses)))
+        return labelled
+
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
         """What requiring a check rests on: an isolation level that nobody has named is a default."""
         unnamed = not self.asked and execution.trace.run.claims is None

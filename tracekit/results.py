@@ -286,6 +286,28 @@ class TraceSummary:
         }
 
 
+@immutable_value
+class Cutting:
+    """How a large run was cut for some checks.
+
+    Attributes
+    ----------
+    cut: such as ``by key``, ``in time`` or ``whole``.
+    parts, largest: how many parts there were, and the events in the largest one.
+    horizon: for a cut in time, how many recent events each part handed on to the next in any case.
+    """
+
+    cut: str
+    checks: tuple[str, ...]
+    parts: int
+    largest: int
+    horizon: int | None = None
+
+    def to_json(self) -> dict[str, Any]:
+        """The cut's part of the JSON contract."""
+        return vars(self) | {"checks": list(self.checks)}
+
+
 @dataclass(frozen=True)
 class Result:
     """The outcome of one analysis of one trace."""
@@ -305,6 +327,8 @@ class Result:
     """The run, for pictures and queries. `tracekit.analyze` keeps it; sweeps over thousands of runs do not."""
     notes: tuple[str, ...] = field(default=(), kw_only=True)
     """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
+    cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
+    """How the run was cut into parts. It is empty if the run was analysed whole."""
 
     @property
     def required(self) -> tuple[CheckResult, ...]:
@@ -402,6 +426,7 @@ class Result:
             "rests_on_codes": _codes(self.rests_on),
             "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],
             "notes": list(self.notes),
+            "cuts": [cut.to_json() for cut in self.cuts],
             "not_checked": list(self.not_checked),
             "broken_assumptions": list(self.broken_assumptions),
             "broken_assumption_codes": _codes(self.broken_assumptions),

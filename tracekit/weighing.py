@@ -92,7 +92,8 @@ def guesses_of_run(execution: Execution) -> list[Guess]:
 
 
 def _misspellings(execution: Execution) -> Guess | None:
-    return misspellings(execution.trace)
+    """A part has the guess of its run among what was inferred."""
+    return None if execution.trace.outline else misspellings(execution.trace)
 
 
 def reads(check: str, fields: Collection[str]) -> bool:

@@ -43,6 +43,8 @@ class Why(Code):
     """The search used up its budget."""
     MEMORY = "memory"
     """The check needs more memory than is available."""
+    OTHER_PART = "other-part"
+    """The run was cut into parts, and events in another part could decide it."""
     INTERRUPTED = "interrupted"
     """The analysis was interrupted."""
     OPEN_QUESTION = "open-question"

@@ -62,6 +62,21 @@ def duration(ns: int) -> str:
     return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
 
 
+def size(number: float) -> str:
+    """An amount of memory as people read it: ``340 MB``, ``1.5 GB``."""
+    unit, factor = next((pair for pair in (("TB", 1e12), ("GB", 1e9)) if number >= 0.9995 * pair[1]), ("MB", 1e6))
+    return f"{number / factor:.3g} {unit}"
+
+
+def parse_size(text: str) -> int:
+    """``2GB``, ``1.5 GiB`` or ``500m`` in bytes. Raises ValueError, which says what to write instead."""
+    match = re.fullmatch(r"(?i)\s*(\d{1,9}(?:\.\d{1,9})?)\s*([kmgt])(i?)b?\s*", text)
+    if match is None:
+        raise ValueError(f"{text} is not an amount of memory; write a number and a unit, such as 2GB or 500MB")
+    factor: int = (1024 if match[3] else 1000) ** (1 + "kmgt".index(match[2].lower()))
+    return round(float(match[1]) * factor)
+
+
 def clock_reading(ns: int) -> str:
     """What a clock shows, with every digit, since two readings may differ in the last: ``20 ms``, ``1.2310004 s``."""
     unit, digits = next(((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0))

@@ -122,7 +122,7 @@ class History:
     def only_read(self) -> bool:
         """Whether the history has only reads and the user named no model."""
         named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
-        return not named and recorded_functions(self.operations) <= READS
+        return not named and recorded_functions(self.execution.derive(_operations_of_run)) <= READS
 
     @cached_property
     def actions(self) -> Actions:
@@ -311,7 +311,7 @@ def history_of(execution: Execution) -> History:
     """
     declared = execution.trace.run.model
     try:
-        return History(execution, choose(execution.operations, execution.options.model, declared), None)
+        return History(execution, choose(execution.derive(_operations_of_run), execution.options.model, declared), None)
     except TracekitError as error:
         if execution.options.model:
             raise
@@ -319,10 +319,16 @@ def history_of(execution: Execution) -> History:
         return History(execution, None, Statement(Why.UNSUPPORTED, why))
 
 
+def _operations_of_run(execution: Execution) -> Operations:
+    """The operations from which the model is inferred. All parts of a large run use the same."""
+    trace = execution.trace
+    return execution.operations if trace.outline is None else Execution(trace.whole, execution.options).operations
+
+
 def from_several_logs(execution: Execution) -> bool:
     """Whether the operations were read from more than one file."""
-    source = execution.trace.get("source")
-    return source is not None and len(np.unique(source.values[execution.operations.row])) > 1
+    source = execution.trace.whole.get("source")
+    return source is not None and len(np.unique(source.values[execution.derive(_operations_of_run).row])) > 1
 
 
 def transactional(execution: Execution) -> bool:

@@ -169,17 +169,22 @@ def operations_of(
     skew_ns: the caller's bound on how far the clients' clocks differ.
     """
     program = program or ProgramOrder.of(trace)
-    invoke, completion, doubtful, problems = _pair_in_turn(trace, program) or _pair(trace, program)
+    invoke, completion, doubtful, problems = pair_calls(trace, program)
     order = order or partial(_happens_before, trace, program)
     times = _times(trace, np.where(invoke >= 0, invoke, completion), skew_ns, order)
     return _operations(trace, invoke, completion, doubtful, problems, times)
+
+
+def pair_calls(trace: Trace, program: ProgramOrder) -> _Pairs:
+    """The attributes `invoke`, `completion`, `doubtful` and `problems` of `operations_of`."""
+    return _pair_in_turn(trace, program) or _pair(trace, program)
 
 
 def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
     """What `_pair` returns, without sorting, if each client completes a call before its next one. Otherwise None."""
     if not program.in_file_order:
         return None
-    is_client, is_invoke = _client_rows(trace), trace.kind == Kind.INVOKE
+    is_client, is_invoke = client_rows(trace), trace.kind == Kind.INVOKE
     count = np.count_nonzero(is_client & is_invoke)
     invoke, completion = np.empty(count, np.int64), np.full(count, -1, np.int64)
     loops = kernels("order", work=len(trace))
@@ -198,7 +203,7 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
 def _pair(trace: Trace, program: ProgramOrder) -> _Pairs:
     """Pairs the rows of any history, and notes those that do not fit."""
     rows = program.rows
-    ordered, start_of_group, with_op = _group_by_op(trace, rows[_client_rows(trace)[rows]])
+    ordered, start_of_group, with_op = _group_by_op(trace, rows[client_rows(trace)[rows]])
     is_invoke = trace.kind[ordered] == Kind.INVOKE
     previous_invoke = np.zeros(len(ordered), np.bool_)
     previous_invoke[1:] = is_invoke[:-1]
@@ -238,7 +243,8 @@ def _happens_before(trace: Trace, program: ProgramOrder) -> HappensBefore:
     return HappensBefore.of(trace, program, match(trace, program))
 
 
-def _client_rows(trace: Trace) -> Bool:
+def client_rows(trace: Trace) -> Bool:
+    """Which rows are the clients' invocations and completions."""
     client = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     nemesis = trace.process_code(NEMESIS)
     return client & (trace.process != nemesis) if nemesis >= 0 else client
@@ -413,7 +419,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     """Picks the column that orders the operations in real time. rows: one for each operation."""
     candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
     recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
-    whole = [(name, c) for name, c in recorded if c.valid is None or c.valid[_client_rows(trace)].all()]
+    whole = [(name, c) for name, c in recorded if c.valid is None or c.valid[client_rows(trace)].all()]
     if not recorded:
         source = TimeSource(None, "file order (assumed: one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None

@@ -101,10 +101,9 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
         table = pa.concat_tables(tables, promote_options="permissive")
     except pa.ArrowException as error:
         raise TracekitError("TK104", "the parts of the table do not fit", at=str(path), found=str(error)) from None
-    partitions = [_partitions(part, folder) for part in parts]
-    for key in dict.fromkeys(key for some in partitions for key in some):
+    for key, values in partition_columns(parts, folder).items():
         if key not in table.column_names:
-            table = table.append_column(key, _typed([some.get(key) for some in partitions]).take(files))
+            table = table.append_column(key, values.take(files))
     order, note = np.arange(len(table)), ""
     if len({part.parent for part in parts}) > 1 and (column := _ordering(table.schema)):
         by_column = pa.table({"by": plain(table[column].combine_chunks()), "row": order}).sort_by("by")
@@ -114,6 +113,13 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
     origin = Origin(path.name, names, files[order], rows[order], note, unit="row")
     return MemoryPath.of_file(path, buffer.getvalue().to_pybytes(), origin)
+
+
+def partition_columns(parts: Sequence[Path], folder: Path) -> dict[str, pa.Array]:
+    """Returns the columns that folders such as ``date=2026-01-31`` stand for, with a value for each part."""
+    partitions = [_partitions(part, folder) for part in parts]
+    keys = dict.fromkeys(key for some in partitions for key in some)
+    return {key: _typed([some.get(key) for some in partitions]) for key in keys}
 
 
 def _typed(values: list[str | None]) -> pa.Array:

@@ -89,6 +89,8 @@ def compare_clocks(trace: Trace, processes: Int64, asked_ns: int, order: Callabl
         return Clocks(Basis.DECLARED, skew, declared_ns, declared_ns)
     if declared:
         return Clocks(Basis.DECLARED, skew, 0 if skew.largest(processes) == 0 else None, None)
+    if trace.outline and trace.outline.clocks_differ:
+        return Clocks(Basis.REFUTED, skew, None, None)
     if len(processes) > 1 and _has_messages(trace) and _messages_refute_one_clock(order(), processes):
         return Clocks(Basis.REFUTED, skew, None, None)
     return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)

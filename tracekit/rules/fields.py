@@ -21,7 +21,7 @@ def domain_occurs(execution: Execution, domain: str) -> bool:
 
 def is_recorded(execution: Execution, name: str) -> bool:
     """Whether any row has a value in a domain's column, of the type that the vocabulary gives it."""
-    column = execution.trace.columns.get(name)
+    column = execution.trace.whole.columns.get(name)
     return column is not None and bool(column.present.any()) and fits(column, domain_fields()[name].type)
 
 
@@ -32,7 +32,7 @@ def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
 
 
 def _why_missing(execution: Execution, name: str) -> str:
-    columns = execution.trace.columns
+    columns = execution.trace.whole.columns
     column = columns.get(name)
     if column is not None and column.present.any():
         return f"{name} is not recorded as {domain_fields()[name].type}, but as {describe(column)}"

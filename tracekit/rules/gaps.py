@@ -31,6 +31,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.execution import Execution
+from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import own_components
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
@@ -49,7 +50,8 @@ def _missing(sentence: str, **facts: Any) -> Statement:
 
 def without_gaps(trace: Trace) -> Trace:
     """The trace without its cut ends and declared gaps. Use it on a part that is known to lack nothing."""
-    return replace(trace, complete=True, run=replace(trace.run, coverage={}))
+    outline = trace.outline and replace(trace.outline, missing={})
+    return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline)
 
 
 class Gaps:
@@ -110,9 +112,16 @@ class Gaps:
         if processes is not None:
             rows = rows[isin(self.trace.process[rows], processes)]
         if not len(rows):
-            return None
+            return self._in_other_parts(processes)
         more = f" and in {len(rows) - 1:,} more places" if len(rows) > 1 else ""
         return _missing(f"events before {self.trace.event(int(rows[0]))}{more} are not recorded (gaps in seq)")
+
+    def _in_other_parts(self, processes: NDArray[np.integer[Any]] | None) -> Statement | None:
+        trace = self.trace
+        names = list(trace.outline.missing if trace.outline else ())
+        if names and processes is not None:
+            names = [name for name in names if trace.process_code(name) in processes]
+        return _missing(f"some events of {names[0]} are not recorded (gaps in seq)") if names else None
 
     @cached_property
     def missing_row_count(self) -> int | None:
@@ -121,6 +130,7 @@ class Gaps:
         if any(entry.field is not None for entry in trace.set_aside.first):
             return None
         left_out = 0 if program.counted else int(np.maximum(program.steps(trace) - 1, 0).sum())
+        left_out = max(left_out, sum(trace.outline.missing.values())) if trace.outline else left_out
         return trace.set_aside.count - trace.set_aside.count_of(SkipKind.IGNORED) + left_out
 
     # The end of the file
@@ -143,7 +153,8 @@ class Gaps:
         process, messages = self.trace.process, self.execution.messages
         contiguous = np.count_nonzero(np.diff(process)) + 1 == len(unique(process)) > 1
         received_early = bool((messages.send_of[messages.receives] > messages.receives).any())
-        if received_early or (contiguous and not self._in_order_of_events):
+        outline = self.trace.outline
+        if received_early or (outline.concatenated if outline else contiguous and not self._in_order_of_events):
             return _missing("the file is not marked complete, and its lines are not in the order of their events")
         return None
 
@@ -164,8 +175,9 @@ class Gaps:
     @cached_property
     def absent_processes(self) -> frozenset[str]:
         """Processes that the run names and that have no event, unless their coverage says that they were idle."""
-        trace, coverage = self.trace, self.trace.run.coverage
-        eventless = np.flatnonzero(np.diff(self.execution.program_order.starts) == 0)
+        trace, coverage = self.trace.whole, self.trace.run.coverage
+        order = self.execution.program_order if trace is self.trace else ProgramOrder.of(trace)
+        eventless = np.flatnonzero(np.diff(order.starts) == 0)
         named = {trace.processes[code] for code in eventless} | set(coverage).difference(trace.processes)
         idle = set(coverage) - self.partial
         return frozenset(named - idle - {NEMESIS})
@@ -173,10 +185,8 @@ class Gaps:
     @property
     def too_few_nodes(self) -> Statement | None:
         """Says so if fewer processes have events than the run declares."""
-        declared = self.trace.run.n or 0
-        return (
-            _missing(f"not all {declared} nodes are recorded") if len(unique(self.trace.process)) < declared else None
-        )
+        declared, recorded = self.trace.run.n or 0, len(unique(self.trace.whole.process))
+        return _missing(f"not all {declared} nodes are recorded") if recorded < declared else None
 
     @property
     def lost_send(self) -> Statement | None:

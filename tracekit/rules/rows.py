@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
@@ -31,6 +32,10 @@ class RowView:
         column = self.trace.get("peer")
         unknown = np.broadcast_to(np.int32(-1), len(self.trace))  # A view that takes no memory.
         return unknown if column is None else self.trace.process_codes(column)
+
+    def rows_at(self, at: Int64) -> Int64:
+        """The trace's rows at some positions, which are the same."""
+        return at
 
     def event(self, at: int) -> str:
         """The event's public name: ``n1:40``."""

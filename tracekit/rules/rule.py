@@ -34,6 +34,9 @@ class View(Protocol):
 
     execution: Execution
 
+    def rows_at(self, at: Int64) -> Int64:
+        """The trace's rows at some positions."""
+
     def event(self, at: int) -> str:
         """The public name of the event at a position."""
 
@@ -264,7 +267,7 @@ def _result(
     unreadable = view.unreadable(*needs)
     # Values that cannot be read are the true reason why nothing was examined.
     reasons = (*(r for r in explained.reasons if not (unreadable and code_of(r) is Why.NOTHING_EXAMINED)), *unreadable)
-    decided = (finding.examined or len(finding.broken)) and not len(finding.undecided)
+    decided = (finding.examined or len(finding.broken)) and not len(_undecided(view, finding))
     if not decided and not reasons:
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
     listed = explained.broken[: view.execution.options.listed]
@@ -288,8 +291,15 @@ def _result(
 
 
 def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statement, ...]:
-    if not len(finding.undecided):
+    undecided = _undecided(view, finding)
+    if not len(undecided):
         return ()
-    cases = f"{len(finding.undecided)} of {count(finding.examined + len(finding.undecided), unit)}"
+    cases = f"{len(undecided)} of {count(finding.examined + len(undecided), unit)}"
     why = finding.why or Statement(Why.EVENTS_MISSING, "")
-    return (why.reworded(f"{cases} cannot be judged, as at {view.event(int(finding.undecided[0]))}: {why}"),)
+    return (why.reworded(f"{cases} cannot be judged, as at {view.event(int(undecided[0]))}: {why}"),)
+
+
+def _undecided(view: View, finding: Finding) -> Int64:
+    """The positions of the undecided cases, except those that another part of the run judges."""
+    deferred, at = view.execution.deferred, finding.undecided
+    return at if deferred is None or not len(at) else at[~deferred[view.rows_at(at)]]

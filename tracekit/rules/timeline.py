@@ -342,6 +342,10 @@ class Timeline:
         """The name of the process at a position."""
         return self.names[int(self.process[at])]
 
+    def rows_at(self, at: Int64) -> Int64:
+        """The trace's rows at some positions."""
+        return self.rows[at]
+
     def event(self, at: int | np.integer[Any]) -> str:
         """The event's public name: ``n1:40``."""
         return self.trace.event(int(self.rows[at]))

@@ -6,8 +6,9 @@ Columns are built from Arrow batches, one batch at a time, into arrays that are 
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -374,6 +375,18 @@ def _flat(array: pa.ChunkedArray) -> Column:
     return column
 
 
+def concatenate_alike(columns: Sequence[Column]) -> Column:
+    """Concatenates columns of one type. O(n)."""
+    values = np.concatenate([column.values for column in columns])
+    is_full = all(column.stored_valid is None for column in columns)
+    valid = None if is_full else np.concatenate([column.present for column in columns])
+    valid, texts = None if valid is None or valid.all() else valid, columns[0].texts
+    if texts is not None and not all(texts.equals(column.texts) for column in columns[1:]):
+        starts = accumulate(map(len, columns), initial=0)
+        texts = _merge_dictionaries(values, [(at, column.texts) for at, column in zip(starts, columns, strict=False)])
+    return Column(values, valid, texts)
+
+
 def _merge_dictionaries(codes: NDArray[np.int32], dictionaries: list[tuple[int, pa.StringArray]]) -> pa.Array:
     """Returns one dictionary, and rewrites the codes to refer to it. Each given dictionary applies from its row on."""
     if len(dictionaries) < 2:
@@ -475,8 +488,8 @@ def is_list(kind: pa.DataType) -> bool:
     return bool(pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_fixed_size_list(kind))
 
 
-def from_arrow(array: pa.Array | pa.ChunkedArray) -> AnyColumn:
-    """Converts an Arrow array to a column.
+def from_arrow(array: pa.Array | pa.ChunkedArray, narrow: bool = False) -> AnyColumn:
+    """Converts an Arrow array to a column. narrow: store the integers in lists in 32 bits if they fit.
 
     Raises
     ------
@@ -484,8 +497,10 @@ def from_arrow(array: pa.Array | pa.ChunkedArray) -> AnyColumn:
     """
     if not supported(array.type):
         raise TypeError(f"no trace column has type {array.type}")
-    reader = ColumnReader(array.type, len(array))
-    for chunk in array.chunks if isinstance(array, pa.ChunkedArray) else [array]:
+    chunks = array.chunks if isinstance(array, pa.ChunkedArray) else [array]
+    members = sum(len(chunk.values) for chunk in chunks) if narrow and is_list(array.type) else None
+    reader = ColumnReader(array.type, len(array), members, narrow)
+    for chunk in chunks:
         reader.add(chunk)
     return reader.finish()
 

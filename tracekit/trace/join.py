@@ -19,7 +19,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.trace.accounts import about_whole_run, joint_accounts
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.guesses import joint_guesses
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, Kind
@@ -151,12 +151,13 @@ def _disambiguate_sources(traces: Sequence[Trace]) -> list[Trace]:
     """Prefixes the folder to file names that several logs share."""
     names = [Path(trace.path or "").name for trace in traces]
     return [
-        _in_folder(trace) if trace.path and names.count(name) > 1 else trace
+        in_folder(trace) if trace.path and names.count(name) > 1 else trace
         for trace, name in zip(traces, names, strict=True)
     ]
 
 
-def _in_folder(trace: Trace) -> Trace:
+def in_folder(trace: Trace) -> Trace:
+    """Prefixes the folder to the name of the log's own file in `source`."""
     path, source = Path(trace.path or ""), trace.get("source")
     if source is None or source.texts is None:
         return trace
@@ -221,11 +222,14 @@ def _column(name: str, traces: Sequence[Trace], codes: Sequence[NDArray[np.int32
         if name == "vclock" and isinstance(column, ListColumn):
             column = reorder(column, code[: trace.components].astype(np.int64), trace.path or "vclock")
         parts.append(column if column is not None and column.present.any() else None)
-    return _concatenate(parts, [len(trace) for trace in traces])
+    return concatenate(parts, [len(trace) for trace in traces])
 
 
-def _concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyColumn:
+def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyColumn:
     """Concatenates columns. A missing one contributes as many absent values as it has rows."""
+    alike = [part for part in parts if isinstance(part, Column)]
+    if len(alike) == len(parts) and len({(part.dtype, part.texts is None) for part in alike}) == 1:
+        return concatenate_alike(alike)
     # A column without values says nothing about its type, so it counts only if all are empty.
     some = [part if part is not None and part.present.any() else None for part in parts]
     parts = some if any(part is not None for part in some) else parts
@@ -265,11 +269,11 @@ def _concatenate_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -
     sizes = [int(part.offsets[-1]) for part in some]
     items: Any
     if isinstance(some[0].items, Column):
-        items = _concatenate([part.items for part in some if isinstance(part.items, Column)], sizes)
+        items = concatenate([part.items for part in some if isinstance(part.items, Column)], sizes)
     else:
         members = [part.items for part in some if not isinstance(part.items, Column)]
         names = dict.fromkeys(name for member in members for name in member)
-        items = {name: _concatenate([member.get(name) for member in members], sizes) for name in names}
+        items = {name: concatenate([member.get(name) for member in members], sizes) for name in names}
     offsets = np.concatenate([[0], np.cumsum(np.concatenate(lengths), dtype=np.int64)])
     return ListColumn(offsets, items, None if present.all() else present)
 

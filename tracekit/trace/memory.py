@@ -13,6 +13,10 @@ CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memo
 """Where Linux publishes a container's limit. A process that exceeds it is killed without a MemoryError."""
 
 
+BASE = 250_000_000
+"""The bytes that Python, the libraries and the compiler take before there is any event."""
+
+
 def installed() -> int:
     """Returns the memory of the machine or container in bytes, or `sys.maxsize` if the system does not say."""
     limits = [sys.maxsize]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -15,7 +15,7 @@ import pyarrow.parquet as pq
 
 from tracekit.errors import TracekitError
 from tracekit.trace.accounts import Account, Shape, accounts_from_json
-from tracekit.trace.arrow_types import as_field, needs_conversion, schema_spelling
+from tracekit.trace.arrow_types import as_field, as_strings, needs_conversion, schema_spelling
 from tracekit.trace.assemble import ROW_REASONS, assemble, repeated_column
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, from_arrow, is_list, is_text, supported
 from tracekit.trace.guesses import ANY_FIELD
@@ -53,7 +53,7 @@ def read_parquet(
     try:
         return _read(open_parquet(path if isinstance(path, Path) else Path(path)), str(Path(path)), columns, progress)
     except UnicodeDecodeError as error:
-        raise _damaged(str(path), error) from None
+        raise damaged(str(path), error) from None
 
 
 def read_table(path: Path) -> pa.Table:
@@ -70,51 +70,97 @@ def _whole(file: pq.ParquetFile, place: str) -> pa.Table:
         table = file.read()
         table.validate(full=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
-        raise _damaged(place, error) from None
+        raise damaged(place, error) from None
     return table
 
 
-def _damaged(at: str, error: BaseException) -> TracekitError:
+def damaged(at: str, error: BaseException) -> TracekitError:
+    """Returns error TK105. Arrow reports a lack of memory as one of its own errors, so that is raised instead."""
+    if isinstance(error, MemoryError):
+        raise error
     return TracekitError("TK105", "the Parquet file is damaged", at=at, found=_first_line(error))
 
 
 def from_table(table: pa.Table) -> Trace:
     """Reads an Arrow table by the same rules as a file. O(n). Raises TracekitError like `read_parquet`."""
     metadata = {b"tracekit.version": str(VERSION), b"tracekit.complete": "true", **(table.schema.metadata or {})}
-    return _read(_in_memory(table.replace_schema_metadata(metadata)), "table", None, None)
+    return from_rows(table.replace_schema_metadata(metadata), "table")
 
 
-def _in_memory(table: pa.Table) -> SharedFile:
-    file = pa.BufferOutputStream()
-    pq.write_table(table, file, compression="none")
-    return SharedFile(pa.BufferReader(file.getvalue()))
+def from_rows(table: pa.Table, place: str) -> Trace:
+    """Reads some rows of a file, which have its metadata, as if they were the whole file."""
+    table = table if _has_own_types(table.schema) else _converted(table)
+
+    def read(names: list[str], processes: list[str], skipped: list[SetAside]) -> dict[str, AnyColumn]:
+        return {name: _from_array(name, table[name], processes, skipped, place) for name in names}
+
+    return _assemble(table.schema, len(table), place, None, read, lambda: table["process"].chunks)
 
 
-def _in_own_types(file: SharedFile, place: str) -> SharedFile:
-    """Returns the file with the schema's names and types. Only a file that lacks them is copied."""
-    schema = file.schema_arrow
-    names = schema_spelling(schema.names)
-    if names == schema.names and not any(needs_conversion(field.name, field.type) for field in schema):
-        return file
-    with file:
-        table = _whole(file, place)
+def _from_array(
+    name: str, array: pa.ChunkedArray, processes: list[str], skipped: list[SetAside], place: str
+) -> AnyColumn:
+    if _are_named_clocks(name, array.type):
+        clocks = NamedClocks(processes, skipped, place)
+        for chunk in array.chunks:
+            clocks.add(chunk)
+        return clocks.finish()
+    return from_arrow(array if supported(array.type) else as_strings(array), narrow=name == "vclock")
+
+
+def _has_own_types(schema: pa.Schema) -> bool:
+    is_spelled = schema_spelling(schema.names) == schema.names
+    return is_spelled and not any(needs_conversion(field.name, field.type) for field in schema)
+
+
+def _converted(table: pa.Table) -> pa.Table:
+    """Returns the table with the schema's names and types."""
+    names = schema_spelling(table.column_names)
     columns = [as_field(name, column.combine_chunks()) for name, column in zip(names, table.columns, strict=True)]
-    return _in_memory(pa.Table.from_arrays(columns, names, metadata=schema.metadata))
+    return pa.Table.from_arrays(columns, names, metadata=table.schema.metadata)
 
 
 def _read(file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None) -> Trace:
-    file = _in_own_types(file, place)
     with file:
-        schema = file.schema_arrow
-        metadata = {k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()}
-        inferred = _check_version(metadata, place)
-        wanted = [n for n in schema.names if columns is None or n in columns or n in REQUIRED or n == "seq"]
-        if len(set(wanted)) != len(wanted):
-            twice = next(name for name in wanted if wanted.count(name) > 1)
-            raise repeated_column(twice, place)
-        processes, rows = _processes(metadata, place), file.metadata.num_rows
-        run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
-        data, processes, twice_named = _read_columns(file, wanted, processes, place, progress)
+        if not _has_own_types(file.schema_arrow):
+            table = _converted(_whole(file, place))
+            return from_rows(table.select(_wanted(table.column_names, columns, place)), place)
+
+        def process_batches() -> Iterable[pa.Array]:
+            return (batch.column(0) for batch in file.iter_batches(batch_size=BATCH, columns=["process"]))
+
+        read = partial(_read_columns, file, place, progress)
+        return _assemble(file.schema_arrow, file.metadata.num_rows, place, columns, read, process_batches)
+
+
+def _wanted(names: list[str], columns: Collection[str] | None, place: str) -> list[str]:
+    wanted = [name for name in names if columns is None or name in columns or name in (*REQUIRED, "seq")]
+    if len(set(wanted)) != len(wanted):
+        raise repeated_column(next(name for name in wanted if wanted.count(name) > 1), place)
+    return wanted
+
+
+def _assemble(
+    schema: pa.Schema,
+    rows: int,
+    place: str,
+    columns: Collection[str] | None,
+    read: Callable[[list[str], list[str], list[SetAside]], dict[str, AnyColumn]],
+    process_batches: Callable[[], Iterable[pa.Array]],
+) -> Trace:
+    """Builds the trace of a file or a table.
+
+    read: returns the columns with some names. It extends the components of the clocks, and the clocks that it skips.
+    """
+    metadata = {k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()}
+    inferred = _check_version(metadata, place)
+    wanted, processes = _wanted(schema.names, columns, place), _processes(metadata, place)
+    run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
+    if "vclock" in wanted and _are_named_clocks("vclock", schema.field("vclock").type):
+        _check_clocks_by_name(schema.field("vclock").type, place)
+        processes = processes or _in_order_of_appearance(process_batches() if "process" in wanted else ())
+    twice_named: list[SetAside] = []
+    data = read(wanted, processes, twice_named)
     unsigned = _handle_unsigned(schema, data)
     trace = assemble(
         data,
@@ -130,7 +176,7 @@ def _read(file: SharedFile, place: str, columns: Collection[str] | None, progres
     accounts, unreadable = _read_accounts(metadata)
     return replace(
         trace,
-        set_aside=_read_skipped(metadata) + unreadable + trace.set_aside,
+        set_aside=skipped_before(metadata) + unreadable + trace.set_aside,
         accounts=(*accounts, account_of_rows(trace, rows, len(trace), "a table" if place == "table" else "parquet")),
     )
 
@@ -195,7 +241,7 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
             encoded = sorted(set(texts) - _delta_encoded(file.metadata))
         return SharedFile(source, read_dictionary=encoded, page_checksum_verification=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
-        raise _damaged(str(path), error) from None
+        raise damaged(str(path), error) from None
 
 
 def _delta_encoded(meta: pq.FileMetaData) -> set[str]:
@@ -248,7 +294,7 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
     return processes
 
 
-def _read_skipped(metadata: dict[str, str]) -> SetAsides:
+def skipped_before(metadata: dict[str, str]) -> SetAsides:
     """Returns what was skipped before the file was written. A damaged entry itself counts as skipped."""
     text = metadata.get("tracekit.set_aside")
     if not text:
@@ -264,39 +310,38 @@ def _read_skipped(metadata: dict[str, str]) -> SetAsides:
 
 
 def _read_columns(
-    file: SharedFile, names: list[str], processes: list[str], place: str, progress: Progress | None
-) -> tuple[dict[str, AnyColumn], list[str], list[SetAside]]:
-    """Returns the columns, the components of the clocks, and the clocks that could not be read."""
-    rows = file.metadata.num_rows
-    schema = file.schema_arrow
-    clock = schema.field("vclock").type if "vclock" in names else None
-    clocks_by_name = clock is not None and (pa.types.is_map(clock) or pa.types.is_struct(clock))
-    if clock is not None and clocks_by_name:
-        _check_clocks_by_name(clock, place)
-        processes = processes or _processes_of(file)
-    skipped: list[SetAside] = []
+    file: SharedFile,
+    place: str,
+    progress: Progress | None,
+    names: list[str],
+    processes: list[str],
+    skipped: list[SetAside],
+) -> dict[str, AnyColumn]:
+    rows, schema = file.metadata.num_rows, file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
     if rows * (BYTES_PER_EVENT + 8 * len(names)) + 4 * sum(map(sum, filter(None, members.values()))) > installed():
         raise too_large(place, f"{rows:,} events")
 
     def new_reader(name: str) -> Reader:
-        if name == "vclock" and clocks_by_name:
-            return NamedClocks(processes, skipped, place)
         kind, bounds = schema.field(name).type, members[name]
+        if _are_named_clocks(name, kind):
+            return NamedClocks(processes, skipped, place)
         most = None if bounds is None else sum(bounds)
         return ColumnReader(kind if supported(kind) else pa.string(), rows, most, narrow=name == "vclock")
 
     try:
-        return read_columns(file, new_reader, members, progress), processes, skipped
+        return read_columns(file, new_reader, members, progress)
     except (pa.ArrowException, OSError) as error:
-        raise _damaged(place, error) from None
+        raise damaged(place, error) from None
 
 
-def _processes_of(file: pq.ParquetFile) -> list[str]:
-    """Returns the processes in order of appearance, to serve as the components of named clocks."""
-    seen: dict[str, None] = {}
-    for batch in file.iter_batches(batch_size=BATCH, columns=["process"]):
-        seen.update(dict.fromkeys(p for p in batch.column(0).unique().to_pylist() if p))
+def _are_named_clocks(name: str, kind: pa.DataType) -> bool:
+    return name == "vclock" and (pa.types.is_map(kind) or pa.types.is_struct(kind))
+
+
+def _in_order_of_appearance(batches: Iterable[pa.Array]) -> list[str]:
+    """Returns the processes, to serve as the components of named clocks."""
+    seen = dict.fromkeys(name for batch in batches for name in batch.unique().to_pylist() if name)
     return [name for name in seen if name != "nemesis"]
 
 

@@ -7,6 +7,7 @@ makes UNKNOWN any violation that rests only on the repeat.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 import numpy as np
@@ -34,7 +35,7 @@ def _without_repetitions(trace: Trace) -> Trace:
     if len(trace) < 2:
         return trace
     if (place := _recorded_place(trace)) is not None:
-        return _without(trace, _equal(trace, _sharing(trace, place))[1])
+        return _without(trace, equal_rows(trace, _sharing(trace, place))[1])
     if trace.run.repeats == "keep":
         return trace
     time = _times(trace)
@@ -42,7 +43,7 @@ def _without_repetitions(trace: Trace) -> Trace:
         if clock is not None and clock.valid is None and advances(trace.process, clock.values, clock.values):
             return trace  # No two rows of a process are equal.
     order = order_by(trace.process)
-    pairs = _equal(trace, (order[:-1], order[1:]))
+    pairs = equal_rows(trace, (order[:-1], order[1:]))
     again, certain = pairs[1], np.zeros(len(pairs[1]), np.bool_)
     if time is not None:
         again, adjacent = _with_distant_repeats(trace, order, time, pairs)
@@ -58,21 +59,20 @@ def declare_repeats(trace: Trace, repeats: str) -> Trace:
     guess = next((guess for guess in guesses_among(trace.inferred) if guess.facts.get("about") == "repeats"), None)
     if guess is None:
         return trace
-    if repeats == "drop" and (reread := guess.alternatives[0].reread):
-        return reread()
+    if repeats == "drop":  # A log that is read in pieces cannot be read again, so its doubt stays.
+        return reread() if (reread := guess.alternatives[0].reread) else trace
     return replace(trace, inferred=tuple(phrase for phrase in trace.inferred if phrase != guess))
 
 
 def _guess(trace: Trace, again: Int64, doubtful: Int64) -> Guess:
-    # The sentence is the same for every log, so that joined logs share one guess.
     row = int(doubtful[0])
-    once = Alternative(
-        "such lines were shipped twice",
-        f"{trace.source(row) or trace.event(row)} repeats an earlier line word for word",
-        "--repeats drop",
-        lambda: _without(trace, again),
-        reverses=(VIOLATION,),
-    )
+    evidence = f"{trace.source(row) or trace.event(row)} repeats an earlier line word for word"
+    return guess_separate_events(evidence, lambda: _without(trace, again))
+
+
+def guess_separate_events(evidence: str, reread: Callable[[], Trace] | None = None) -> Guess:
+    """The guess that no line was shipped twice. Its sentence is the same for all logs, so that joined ones share it."""
+    once = Alternative("such lines were shipped twice", evidence, "--repeats drop", reread, reverses=(VIOLATION,))
     return Guess(
         Assumed.READER, "equal lines are separate events", "assumed", "--repeats keep", [once], about="repeats"
     )
@@ -101,7 +101,7 @@ def _sharing(trace: Trace, place: Int64) -> Pairs:
     return order[:-1][same], order[1:][same]
 
 
-def _equal(trace: Trace, pairs: Pairs) -> Pairs:
+def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
     """The pairs whose rows come from different lines and record the same. Each column leaves fewer to compare."""
     first, again = pairs
     same = (trace.process[first] == trace.process[again]) & (trace.kind[first] == trace.kind[again])
@@ -148,7 +148,7 @@ def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs
         return pairs[1], np.ones(len(pairs[0]), np.bool_)
     timed = np.flatnonzero(time.present)
     by_time = timed[order_by(trace.process[timed], time.values[timed], _fingerprints(trace)[timed])]
-    first, again = _equal(trace, (by_time[:-1], by_time[1:]))
+    first, again = equal_rows(trace, (by_time[:-1], by_time[1:]))
     new = ~isin(again, pairs[1])
     first, again = np.append(pairs[0], first[new]), np.append(pairs[1], again[new])
     before = np.empty(len(trace), np.int64)

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
-from tracekit.base.immutable import immutable_value
+from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 
 CSV_METADATA = "tracekit.metadata"
 """The column in whose first row a CSV file keeps the metadata that a verdict depends on."""
+
+RUN_SEQ = "tracekit.seq"
+"""The column in which a part keeps each event's `seq` in the whole run. Events are named by it."""
 
 NOT_AN_EVENT = "not a history line"
 NO_EVENT = "other output"
@@ -172,6 +175,26 @@ def relocated(rebuilt: Trace, fragments: Sequence[Trace]) -> Trace:
     return rebuilt
 
 
+@immutable
+class Outline:
+    """What a part knows of the large run that it was cut from (`tracekit.parts`).
+
+    Attributes
+    ----------
+    sample: a few rows of the run, with all its metadata. They show every process, field and sort of event.
+    missing: by process, how many events its `seq` leaves out.
+    closes_gaps: whether the gaps that a cut leaves in `seq` can be told from those of the recording.
+    concatenated: whether the run's rows are one log after another.
+    clocks_differ: whether messages may show that the processes do not share a clock.
+    """
+
+    sample: Trace
+    missing: Mapping[str, int] = field(default_factory=dict)
+    closes_gaps: bool = True
+    concatenated: bool = False
+    clocks_differ: bool = False
+
+
 @dataclass(frozen=True, eq=False)
 class Trace:
     """One recorded execution, with one row per event, in file order.
@@ -196,6 +219,7 @@ class Trace:
     numbered: whether `seq` was recorded, rather than counted by the reader.
     closed: in joined logs, the processes whose own logs are all complete.
     notes: a sentence for each file beside the run's own that was skipped.
+    outline: set if the trace is a part of a larger run.
     """
 
     processes: tuple[str, ...]
@@ -215,6 +239,7 @@ class Trace:
     numbered: bool = field(default=True, kw_only=True)
     closed: frozenset[str] = field(default=frozenset(), kw_only=True)
     notes: tuple[str, ...] = field(default=(), kw_only=True)
+    outline: Outline | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:
         for array in (self.process, self.seq, self.kind):
@@ -229,6 +254,17 @@ class Trace:
     def __contains__(self, name: str) -> bool:
         """Whether a column with this name was recorded."""
         return name in self.columns
+
+    @property
+    def whole(self) -> Trace:
+        """The trace itself, or the sample of the run if it is a part. Ask it what the run records at all."""
+        return self if self.outline is None else self.outline.sample
+
+    @property
+    def run_seq(self) -> NDArray[np.int64]:
+        """The numbers in the events' names. They differ from `seq` only in a part."""
+        column = None if self.outline is None else self.get(RUN_SEQ)
+        return self.seq if column is None else column.values
 
     def get(self, name: str) -> Column | None:
         """Returns a column of scalars, or None if it was not recorded."""
@@ -302,7 +338,7 @@ class Trace:
 
     def event(self, row: int) -> str:
         """Returns an event's name, such as ``n1:40``."""
-        return f"{self.processes[self.process[row]]}:{self.seq[row]}"
+        return f"{self.processes[self.process[row]]}:{self.run_seq[row]}"
 
     def source(self, row: int) -> str | None:
         """Returns where an event came from, such as ``n1.log:912``, or None if that was not recorded."""
@@ -322,7 +358,7 @@ class Trace:
         name, _, seq = event.rpartition(":")
         code = self._codes.get(name, -1)
         if code >= 0 and seq.isdecimal() and len(seq) <= 18:
-            rows = np.flatnonzero((self.process == code) & (self.seq == int(seq)))
+            rows = np.flatnonzero((self.process == code) & (self.run_seq == int(seq)))
             if len(rows):
                 return int(rows[0])
         source, line = self.get("source"), self.get("line")
@@ -334,7 +370,7 @@ class Trace:
 
     def fields(self, row: int) -> dict[str, Any]:
         """Returns the recorded values of one event, without the absent ones."""
-        values = {name: column.at(row) for name, column in self.columns.items()}
+        values = {name: column.at(row) for name, column in self.columns.items() if name != RUN_SEQ}
         return {name: value for name, value in values.items() if value is not None}
 
     def select(self, rows: NDArray[Any]) -> Trace:

@@ -82,7 +82,7 @@ class Columns:
             **self._operations(),
         }
         if self.part or not program.counted:
-            packed["seq"] = numbers(trace.seq[self.by_process])
+            packed["seq"] = numbers(trace.run_seq[self.by_process])
         if self.part:
             packed["place"] = numbers(self.whole.position[rows])
             packed["rank"] = numbers(program.index[self.by_process])

@@ -1,0 +1,92 @@
+"""From a surveyed run to its result."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping
+from dataclasses import replace
+
+from tracekit.analysis import conclude, describe_unchecked
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Why
+from tracekit.base.threads import Task
+from tracekit.consistency import ladder
+from tracekit.execution import Execution
+from tracekit.inputs.settings import Settings
+from tracekit.parts.census import NO_OVERLAP
+from tracekit.parts.clocks import clocks_may_differ
+from tracekit.parts.engines import Engine
+from tracekit.parts.judging import Job
+from tracekit.parts.large_run import LargeRun
+from tracekit.parts.schedule import Progress, Schedule, Sizes
+from tracekit.parts.scratch import Scratch
+from tracekit.request import Request
+from tracekit.results import Result
+
+
+@immutable
+class Workplace:
+    """Where and how the work on large runs is done. for_report: keep a part to draw."""
+
+    engine: Engine
+    scratch: Scratch
+    progress: Progress = lambda what, done, total: None
+    for_report: bool = False
+
+
+def analyze_in_parts(run: LargeRun, settings: Settings, sizes: Sizes, place: Workplace) -> Result:
+    """Checks a large run. With `Workplace.for_report`, the result's execution is the part with the first violation.
+
+    Raises like `tracekit.analysis.analyze`, and TracekitError TK109 if scratch files cannot be written.
+    """
+    started, options = time.perf_counter(), settings.options
+    digest = Task(lambda: run.outline.sample.digest)
+    sample = Execution(replace(run.outline.sample, outline=run.outline), options)
+    request = Request.of(settings.check, settings.expect, settings.all, sample)
+    applicable = request.applicable(sample)
+    chosen, required = request.choose(applicable, sample)
+    job = Job(run.outline, options, frozenset(required), request.asked, settings.all, place.scratch, place.for_report)
+    schedule = Schedule(run, job, place.scratch, place.engine, sizes, place.progress, _comparable(run, sample))
+    if clocks_may_differ(schedule, sample):
+        schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))
+    schedule.work(list(chosen), sample)
+    results = request.label(schedule.results, required, sample)
+    not_checked = _describe_skipped(schedule.skipped) + describe_unchecked(
+        applicable,
+        sample,
+        [name for name, why in schedule.skipped.items() if why is Why.BUDGET],
+        len(applicable) - len(chosen),
+    )
+    result = conclude(request, sample, results, not_checked, digest.result())
+    result = replace(result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.cuts))
+    result = _with_part_to_draw(result, schedule) if place.for_report else result
+    return replace(result, seconds=time.perf_counter() - started)
+
+
+def _comparable(run: LargeRun, sample: Execution) -> frozenset[str]:
+    """As `ladder.comparable`: linearizability implies the others only if each client's calls follow each other."""
+    overlap = run.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
+    in_turn = run.in_program_order and overlap < 0 and sample.options.causality == "sessions"
+    return ladder.RELATED if in_turn else ladder.RELATED - {"consistency.linearizable"}
+
+
+def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:
+    names = [name for name, why in skipped.items() if why is Why.MEMORY]
+    return (f"{', '.join(sorted(names))}: optional, and too large for the memory",) if names else ()
+
+
+def _with_part_to_draw(result: Result, schedule: Schedule) -> Result:
+    """Gives the result the part with the first violation, or else the first piece of the run."""
+    outline = schedule.job.outline
+    blocks = [
+        schedule.shown[check.check] for check in result.required if check.violations and check.check in schedule.shown
+    ]
+    if blocks:
+        part, which = (
+            schedule.scratch.read(blocks[:1], outline.sample),
+            "the part of the run that has the first violation",
+        )
+    else:
+        part, which = next(schedule.run.sources[0].pieces(outline, outline.sample.columns)), "the start of the run"
+    note = f"the report draws {which}: {len(part):,} of {result.trace.events:,} events"
+    return replace(result, execution=Execution(part, schedule.job.options), notes=(*result.notes, note))

@@ -1,0 +1,55 @@
+"""Decides once for a large run whether its messages refute that all processes share a clock.
+
+A part without the messages cannot tell (`tracekit.order.real_time`). If no message arrives before it was sent, no chain
+of messages does either, as long as each process's own clock goes forward.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from tracekit.execution import Execution
+from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.parts.cut import ByColumn, Labels, labels_of
+from tracekit.parts.dealing import load_part
+from tracekit.parts.judging import Job
+from tracekit.parts.schedule import Schedule
+from tracekit.parts.scratch import Block
+from tracekit.trace.schema import Kind
+
+BY_MESSAGE = ByColumn(
+    "by message, to compare clocks",
+    (),
+    rows=lambda piece: piece.is_kind(Kind.SEND, Kind.RECEIVE),
+    columns=lambda sample: ("message", "time_ns"),
+    label=lambda piece, final: Labels(labels_of(piece, "message")),
+)
+
+
+def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
+    """Whether checks must not assume one clock. That takes a pass over the messages, unless something is declared."""
+    trace = sample.trace
+    is_used = "time_ns" in trace and not {"index", "true_time_ns"} & trace.columns.keys()
+    if not is_used or not ("vclock" in trace or trace.is_kind(Kind.RECEIVE).any()):
+        return False
+    processes = np.arange(len(trace.processes))
+    clocks = compare_clocks(trace, processes, sample.options.skew_ns, lambda: sample.happens_before)
+    if clocks.basis is Basis.DECLARED or sample.options.skew_ns or len(processes) < 2:
+        return False
+    if "message" not in trace:  # Only all events together show which ones vector clocks or channels link.
+        return "vclock" in trace or bool(trace.run.channels)
+    deal, parts = schedule.deal(BY_MESSAGE)
+    early = any(list(schedule.tasks("comparing clocks", _arrives_early, [(blocks, schedule.job) for blocks in parts])))
+    schedule.scratch.remove(deal.blocks)
+    return early
+
+
+def _arrives_early(blocks: Sequence[Block], job: Job) -> bool:
+    """A task: whether a message of a part was received before it was sent, or lacks a time."""
+    execution = Execution(load_part(blocks, BY_MESSAGE, job))
+    time, receives = execution.trace.get("time_ns"), np.flatnonzero(execution.messages.send_of >= 0)
+    sends = execution.messages.send_of[receives]
+    assert time is not None, "the cut has this column"
+    return bool((~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])).any())

@@ -1,0 +1,124 @@
+"""Puts rows of one run together. Pieces that were read apart may differ in their processes, columns and types."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, factorize
+from tracekit.order.program import ProgramOrder
+from tracekit.trace.assemble import describe
+from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.join import concatenate
+from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
+from tracekit.trace.vectors import reorder
+
+LOST = "tracekit.lost"
+"""How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has no such column."""
+FEW_STRINGS = 1000
+"""A dictionary up to this size is kept whole, so that every part knows all names that the run uses."""
+
+
+def where(trace: Trace, chosen: Bool) -> Trace:
+    """Returns the chosen rows, without copying them if they are all."""
+    return trace if chosen.all() else trace.select(np.flatnonzero(chosen))
+
+
+def with_columns(trace: Trace, **columns: AnyColumn) -> Trace:
+    """Returns the trace with more columns."""
+    return replace(trace, columns={**trace.columns, **columns})
+
+
+def without_columns(trace: Trace, names: Collection[str]) -> Trace:
+    """Returns the trace without some columns."""
+    return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
+
+
+def stack(traces: Sequence[Trace]) -> Trace:
+    """Concatenates rows, and takes the metadata from the last trace. Unlike `join`, it concludes nothing. O(n)."""
+    if len(traces) == 1:
+        return traces[0]
+    last = traces[-1]
+    if any((trace.processes, trace.components) != (last.processes, last.components) for trace in traces):
+        components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
+        names = dict.fromkeys(name for trace in traces for name in trace.processes)
+        processes, count = process_order(list(names), list(components))
+        traces = [_with_processes(trace, processes, count) for trace in traces]
+    sizes = [len(trace) for trace in traces]
+    numbers = [trace.kept for trace in traces if trace.kept is not None]
+    return replace(
+        traces[-1],
+        process=np.concatenate([trace.process for trace in traces]),
+        seq=np.concatenate([trace.seq for trace in traces]),
+        kind=np.concatenate([trace.kind for trace in traces]),
+        kept=np.concatenate(numbers) if len(numbers) == len(traces) else None,
+        columns={
+            name: concatenate([trace.columns.get(name) for trace in traces], sizes)
+            for name in dict.fromkeys(name for trace in traces for name in trace.columns)
+        },
+    )
+
+
+def conform(piece: Trace, sample: Trace, names: Collection[str]) -> Trace:
+    """Returns a piece with the processes and metadata of its run's sample, and with these columns in their types."""
+    piece = _with_processes(piece, sample.processes, sample.components)
+    columns = {name: _like(sample.columns[name], piece.columns.get(name), len(piece)) for name in names}
+    return replace(sample, process=piece.process, seq=piece.seq, kind=piece.kind, kept=piece.kept, columns=columns)
+
+
+def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -> Trace:
+    if trace.processes == processes[: len(trace.processes)]:
+        return replace(trace, processes=processes, components=components)
+    known = {name: code for code, name in enumerate(processes)}
+    codes = np.array([known[name] for name in trace.processes], np.int32)
+    if (clocks := trace.lists("vclock")) is not None:
+        trace = with_columns(trace, vclock=reorder(clocks, codes[: trace.components].astype(np.int64), "vclock"))
+    return replace(trace, processes=processes, components=components, process=codes[trace.process])
+
+
+def _like(model: AnyColumn, column: AnyColumn | None, rows: int) -> AnyColumn:
+    if column is not None and describe(column) == describe(model):
+        return column
+    if column is not None and column.present.any():
+        return concatenate([column, model], [rows, len(model)]).take(np.arange(rows))
+    absent = np.zeros(rows, np.bool_)
+    if isinstance(model, ListColumn):
+        return ListColumn(np.zeros(rows + 1, np.int64), model.take(np.empty(0, np.int64)).items, absent)
+    return Column(
+        np.zeros(rows, model.dtype) if model.texts is None else np.full(rows, -1, np.int32), absent, model.texts
+    )
+
+
+def compacted(trace: Trace) -> Trace:
+    """Drops the strings that no row uses. A few rows would otherwise keep a large piece's dictionaries alive."""
+    return replace(trace, columns={name: _compact(column) for name, column in trace.columns.items()})
+
+
+def _compact(column: AnyColumn) -> AnyColumn:
+    if isinstance(column, Column):
+        return _compact_strings(column)
+    items = column.items
+    items = _compact_strings(items) if isinstance(items, Column) else {n: _compact_strings(c) for n, c in items.items()}
+    return ListColumn(column.stored_offsets, items, column.stored_valid)
+
+
+def _compact_strings(column: Column) -> Column:
+    if column.texts is None or len(column.texts) <= FEW_STRINGS:
+        return column
+    used, codes = factorize(np.append(np.int32(-1), column.values))
+    return Column((codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:]))
+
+
+def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:
+    """Returns rows of a run as a small run of their own. Events keep their names.
+
+    close_gaps: number the events again, so that `seq` shows only the gaps of the recording, and none of the cut.
+    """
+    part = replace(without_columns(rows, [LOST]), outline=outline)
+    if not (close_gaps and outline.closes_gaps):
+        return part
+    position, lost = ProgramOrder.of(rows).index, rows.get(LOST)
+    seq = position if lost is None else position + np.where(lost.present, lost.values, 0)
+    return replace(with_columns(part, **{RUN_SEQ: Column(rows.seq)}), seq=seq)

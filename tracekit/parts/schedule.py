@@ -1,0 +1,284 @@
+"""Chooses the cuts for each check, and has an engine work through their parts.
+
+A check tries its cuts one after another until one decides it. Checks with the same cut share a pass over the run, and
+so do all cuts in time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from math import ceil
+from typing import Any, TypeVar
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.words import size
+from tracekit.consistency import ladder
+from tracekit.execution import Execution
+from tracekit.parts.cut import LATER, ByColumn, Cut, InTime
+from tracekit.parts.cuts import cuts_of
+from tracekit.parts.dealing import Deal, deal_later, deal_source, judge_blocks, pack_buckets, rows_in
+from tracekit.parts.engines import Engine
+from tracekit.parts.estimate import analysis_bytes
+from tracekit.parts.judging import Findings, Job, add_findings
+from tracekit.parts.large_run import LargeRun
+from tracekit.parts.merging import Merged
+from tracekit.parts.ordering import consistent_pieces, in_time
+from tracekit.parts.scratch import Block, Scratch
+from tracekit.parts.windows import HORIZON, Windows
+from tracekit.results import CheckResult, Cutting, Verdict
+from tracekit.trace.memory import BASE
+
+R = TypeVar("R")
+Progress = Callable[[str, int, int], None]
+"""Is told what is being done, how many of its steps are done, and their total."""
+
+PART_ROWS = 1 << 20
+"""Larger parts are no faster."""
+BUCKETS_PER_PART = 3
+"""Buckets differ in size, so there are several for each part."""
+INTERRUPTED = Statement(Why.INTERRUPTED, "interrupted")
+
+
+@immutable
+class Sizes:
+    """How large things are, in events.
+
+    Attributes
+    ----------
+    piece: what is read at once, and the new events of a window.
+    horizon: see `HORIZON`.
+    part: cut into parts of about this size even where one would do. With 0, memory decides.
+    """
+
+    piece: int
+    horizon: int = HORIZON
+    part: int = 0
+
+
+@dataclass
+class Schedule:
+    """The analysis of one large run.
+
+    Attributes
+    ----------
+    models: those of the ladder whose implications are valid for the run.
+    results: the best result of each check so far.
+    skipped: by optional check, why it was left out.
+    cuts: what has been done.
+    shown: by check, the stored part with its first violation.
+    """
+
+    run: LargeRun
+    job: Job
+    scratch: Scratch
+    engine: Engine
+    sizes: Sizes
+    progress: Progress
+    models: frozenset[str]
+    results: dict[str, CheckResult] = field(default_factory=dict)
+    skipped: dict[str, Why] = field(default_factory=dict)
+    cuts: list[Cutting] = field(default_factory=list)
+    shown: dict[str, Block] = field(default_factory=dict)
+
+    def work(self, names: Sequence[str], sample: Execution) -> None:
+        """Judges the checks. After Ctrl-C, those that are not decided yet are unknown."""
+        turn = sorted(ladder.in_turn(names), key=lambda name: name not in self.job.required)
+        untried = {name: self._choose(name, sample) for name in turn}
+        try:
+            while untried := self._undecided(untried):
+                first = next(iter(untried.values()))[0]
+                together: dict[Cut, list[str]] = {}
+                for name, cuts in untried.items():
+                    if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
+                        together.setdefault(cuts[0], []).append(name)
+                self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
+                done = {name for some in together.values() for name in some}
+                untried = {name: cuts[1:] if name in done else cuts for name, cuts in untried.items()}
+        except KeyboardInterrupt:
+            self.results |= {
+                name: CheckResult(reasons=(INTERRUPTED,)) for name in untried if not self._is_decided(name)
+            }
+        self._undecided({name: [] for name in turn})
+
+    # Choosing
+
+    def _choose(self, name: str, sample: Execution) -> list[Cut]:
+        """The cuts to try. One part is best if it fits, unless there are workers to share the work."""
+        cuts = [cut for cut in cuts_of(name) if cut.fits(sample)]
+        whole, divided = next(cut for cut in cuts if type(cut) is Cut), [cut for cut in cuts if type(cut) is not Cut]
+        if self.sizes.part:
+            return divided or [whole]
+        if (needed := self._bytes(whole)) <= self.engine.memory:
+            return [*(cut for cut in divided if self.engine.workers and isinstance(cut, ByColumn)), whole]
+        if not any(cut.proves for cut in divided):
+            self._note(name, _too_large("it cannot be cut into parts, and", needed, self.engine.memory))
+        return divided
+
+    def _undecided(self, untried: Mapping[str, list[Cut]]) -> dict[str, list[Cut]]:
+        """Draws what follows from the ladder, and returns the checks that are worth another cut."""
+        decided = {name: result for name, result in self.results.items() if self._is_decided(name)}
+        for name in untried.keys() - decided.keys():
+            if (answer := ladder.follows(name, decided, self.models)) is not None:
+                self.results[name] = answer
+                self.skipped.pop(name, None)
+        return {name: cuts for name, cuts in untried.items() if cuts and self._is_worth_trying(name)}
+
+    def _is_decided(self, name: str) -> bool:
+        return name in self.results and self.results[name].verdict is not Verdict.UNKNOWN
+
+    def _is_worth_trying(self, name: str) -> bool:
+        is_optional = name not in self.job.required and not self.job.everything
+        return not self._is_decided(name) and not (is_optional and (name in self.results or name in self.skipped))
+
+    def _bytes(self, cut: Cut) -> int:
+        sample = self.run.outline.sample
+        return analysis_bytes(sample, self.run.weights * cut.rows(sample), cut.columns(sample))
+
+    def _rows(self, cut: Cut) -> int:
+        return self.run.estimate(cut.rows(self.run.outline.sample))
+
+    def _row_bytes(self, cut: Cut) -> float:
+        sample, rows = self.run.outline.sample, self._rows(cut)
+        return self._bytes(cut) / rows if rows else analysis_bytes(sample) / max(1, len(sample))
+
+    def _capacity(self, cut: Cut) -> int:
+        """How many of a cut's rows fit in a task."""
+        return int(self.engine.memory / max(1.0, self._row_bytes(cut)))
+
+    # Working
+
+    def tasks(self, what: str, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+        """Has the engine do some tasks, and reports the progress."""
+        self.progress(what, 0, len(tasks))
+        for done, result in enumerate(self.engine.starmap(function, tasks), 1):
+            self.progress(what, done, len(tasks))
+            yield result
+
+    def deal(self, cut: Cut) -> tuple[Deal, list[list[Block]]]:
+        """Deals out the rows of a cut, and returns the blocks of each part too."""
+        rows = self.sizes.part or min(PART_ROWS, self._capacity(cut) // 2)
+        if self.engine.workers and not self.sizes.part:
+            rows = min(rows, ceil(self._rows(cut) / (2 * self.engine.workers)))
+        buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1
+        deal, common = Deal(), (self.job.outline, cut, buckets, self.scratch)
+        for some in self.tasks(f"cutting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]):
+            deal.add(some)
+        if LATER in deal.buckets:
+            deal.add(next(self.engine.starmap(deal_later, [(deal.buckets[LATER], *common)])))
+        return deal, pack_buckets(deal, rows)
+
+    def _in_buckets(self, cut: Cut, names: Sequence[str]) -> None:
+        deal, parts = self.deal(cut)
+        findings: Findings = {name: Merged() for name in names}
+        largest, capacity = max(map(rows_in, parts), default=0), self._capacity(cut)
+        fitting = [blocks for blocks in parts if self.sizes.part or rows_in(blocks) <= capacity]
+        try:
+            for more in self.tasks(
+                f"checking {cut.name}", _judge_or_refuse, [(b, cut, names, self.job) for b in fitting]
+            ):
+                add_findings(findings, more, self.job)
+                _pass_on_interruption(more)
+        except KeyboardInterrupt:
+            for merged in findings.values():
+                merged.doubt(INTERRUPTED)
+            raise
+        finally:
+            for merged in findings.values():
+                if len(fitting) < len(parts):
+                    needed = round(largest * self._row_bytes(cut))
+                    refusal = _too_large(f"its largest part has {largest:,} events, and", needed, self.engine.memory)
+                    merged.doubt(Statement(Why.MEMORY, refusal.reasons[0]), *refusal.tried)
+                for reason in (*deal.doubts, *deal.excuses):
+                    merged.excuse(reason)
+                for reason in deal.doubts:
+                    merged.doubt(reason)
+            self._record(cut, findings, len(parts), largest)
+        self.scratch.remove(deal.blocks)
+
+    def _in_windows(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
+        windows = [
+            Windows(cut, names, self.sizes.horizon, max(self._capacity(cut) // (4 * len(cuts)), self.sizes.part))
+            for cut, names in cuts.items()
+            if isinstance(cut, InTime)
+        ]
+        progress = None if self.engine.workers else self.progress
+        self.progress("checking in time", 0, self.run.events)
+        task = (self.run, windows, self.job, self.sizes, self.scratch, progress)
+        windows = next(self.engine.starmap(_judge_in_time, [task]))
+        for cut, one in zip(cuts, windows, strict=True):
+            findings = {name: one.findings.get(name, Merged()) for name in one.names}
+            self._record(cut, findings, max(merged.parts for merged in findings.values()), one.largest)
+        for one in windows:
+            _pass_on_interruption(one.findings)
+
+    def _record(self, cut: Cut, findings: Findings, parts: int, largest: int) -> None:
+        judged = []
+        for name, merged in findings.items():
+            result = merged.result()
+            if merged.skipped and not result.violations:
+                self.skipped[name] = Why.BUDGET
+            elif cut.proves or result.violations:
+                judged.append(name)
+                self._note(name, result)
+                self.shown |= {name: merged.shown} if merged.shown else {}
+        if judged:
+            horizon = self.sizes.horizon if isinstance(cut, InTime) else None
+            self.cuts.append(Cutting(cut.name, tuple(sorted(judged)), parts, largest, horizon))
+
+    def _note(self, name: str, result: CheckResult) -> None:
+        """Keeps the better of two results. Of two that are unknown, one that lacked memory says less."""
+        earlier = self.results.get(name)
+        lacks_memory = result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.MEMORY)
+        if lacks_memory and earlier is None and name not in self.job.required:
+            self.skipped[name] = Why.MEMORY
+        elif earlier is None or not lacks_memory:
+            is_empty = result.verdict is Verdict.NOT_APPLICABLE and earlier is not None
+            self.results[name] = earlier if earlier is not None and is_empty else result
+            self.skipped.pop(name, None)
+
+
+def _too_large(what: str, needed: int, available: int) -> CheckResult:
+    why = f"{what} needs about {size(needed + BASE)} of memory, but may use {size(available + BASE)}"
+    step = f"--max-memory {ceil((needed + BASE) * 1.2 / 1e8) / 10:g}GB, on a machine that has it"
+    return CheckResult(reasons=(Statement(Why.MEMORY, why),), tried=(step,))
+
+
+def _pass_on_interruption(findings: Findings) -> None:
+    """A check answers Ctrl-C with a result, but the work on the other parts must end too."""
+    if any(has_code(merged.sums.reasons, Why.INTERRUPTED) for merged in findings.values()):
+        raise KeyboardInterrupt
+
+
+def _judge_or_refuse(blocks: Sequence[Block], cut: Cut, names: Sequence[str], job: Job) -> Findings:
+    """A task. If one part takes more memory than was estimated, the others may still show a violation."""
+    try:
+        return judge_blocks(blocks, cut, names, job)
+    except MemoryError:
+        why = Statement(Why.MEMORY, f"a part of {rows_in(blocks):,} events takes more memory than there is")
+        return {name: Merged(CheckResult(reasons=(why,), tried=("allow more with --max-memory",))) for name in names}
+
+
+def _judge_in_time(
+    run: LargeRun, windows: list[Windows], job: Job, sizes: Sizes, scratch: Scratch, progress: Progress | None
+) -> list[Windows]:
+    """A task: makes one pass over the run for all cuts in time."""
+    run, done = replace(run, outline=job.outline), 0
+    columns = {name for one in windows for name in one.cut.columns(job.outline.sample)}
+    try:
+        for piece, final in consistent_pieces(
+            in_time(run, columns, sizes.piece, sizes.horizon, scratch), sizes.horizon
+        ):
+            for one in windows:
+                one.feed(piece, job, final)
+                _pass_on_interruption(one.findings)
+            if all(one.stopped for one in windows):
+                break
+            if progress:
+                progress("checking in time", done := done + len(piece), run.events)
+    except (KeyboardInterrupt, MemoryError) as error:
+        why = Statement(Why.MEMORY, "a window takes more memory than there is")
+        for one in windows:
+            one.stop(why, "allow more with --max-memory") if isinstance(error, MemoryError) else one.stop(INTERRUPTED)
+    return [replace(one, kept=None) for one in windows]
