@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, Rejects, all_lines, offsets_of, slices
 from tracekit.trace.accounts import Account, Shape
@@ -82,10 +83,14 @@ class Ledger(Rejects):
     reader: the name of the format or mapping.
     data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only `add`, `add_many`
         and `doubt` may be called until its last piece has been read.
+    excerpt: only its new lines are counted. The shapes of the others are still judged, and may have a count of 0.
     """
 
-    def __init__(self, source: str, reader: str, data: bytes | Text, first: int = 1) -> None:
+    def __init__(
+        self, source: str, reader: str, data: bytes | Text, first: int = 1, excerpt: Excerpt | None = None
+    ) -> None:
         super().__init__(source)
+        self.excerpt = excerpt or Excerpt()
         self.reader, self._text, self.unit, self.offset = reader, data, "line", first
         self.places: Int64 | None = None
         self.skipped: list[_Skipped] = []
@@ -243,15 +248,19 @@ class Ledger(Rejects):
         for group in groups:
             if trace is not None and not any(field == ANY_FIELD or field in trace for field in group.fields):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
+        status = self.status if self.excerpt.is_whole else self.status[self._are_new(np.arange(len(self.status)))]
         account = Account(
-            self.source, self.reader, self.unit, len(self.status), int((self.status == USED).sum()),
-            int((self.status == PASSED_OVER).sum()), self._shapes(groups, clues), tuple(self.notes),
+            self.source, self.reader, self.unit, len(status), int((status == USED).sum()),
+            int((status == PASSED_OVER).sum()), self._shapes(groups, clues), tuple(self.notes),
         )  # fmt: skip
         return account, self._set_aside(relabelled)
 
     def result(self) -> SetAsides:
         """Returns what was skipped, before any shape is judged."""
         return self._set_aside(np.zeros(len(self.status) + 1, np.int8))
+
+    def _are_new(self, places: Int64) -> Bool:
+        return self.excerpt.owns(self.line_of(places + self.offset))
 
     def _mark_skipped(self) -> None:
         statuses = {
@@ -300,14 +309,13 @@ class Ledger(Rejects):
         shapes: dict[object, Shape] = {}
         for group in groups:
             name = id(group) if id(group) in listed else group.fields
+            number = int(np.count_nonzero(self._are_new(group.lines)))
             if name in shapes:
-                shapes[name] = replace(shapes[name], count=shapes[name].count + len(group.lines))
+                shapes[name] = replace(shapes[name], count=shapes[name].count + number)
                 continue
             place = f"{self.source}:{self.line_of(group.lines[:1] + self.offset)[0]}"
             dismiss = "" if clues.dismissed is None else dismissal(group.shape)
-            shapes[name] = Shape(
-                shorten(" ".join(group.example.split())), place, len(group.lines), group.fields, dismiss
-            )
+            shapes[name] = Shape(shorten(" ".join(group.example.split())), place, number, group.fields, dismiss)
         return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
@@ -315,10 +323,13 @@ class Ledger(Rejects):
         rejects, any_relabelled = Rejects(self.source), relabelled.any()
         for lines, reason, text, field in self.skipped:
             if isinstance(text, str) and self.places is None and (not any_relabelled or _is_harmless(reason)):
-                rejects.add(lines[0], reason, text, field)
+                if self.excerpt.is_whole or int(lines[0]) in self.excerpt.own:
+                    rejects.add(lines[0], reason, text, field)
                 continue
             numbers = np.asarray(lines, np.int64)
             labels = relabelled[np.clip(numbers - self.offset, 0, len(self.status))]
+            if not self.excerpt.is_whole:
+                labels[~self._are_new(numbers - self.offset)] = -1
             reasons = {AS_SKIPPED: reason}
             if field is None:
                 reasons |= {DISMISSED: IGNORED, HARMLESS: reason if _is_harmless(reason) else NO_EVENT}

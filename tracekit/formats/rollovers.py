@@ -171,21 +171,28 @@ def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int
     local: whether the times lack a zone. A long step between lines of different processes then counts too, unless it
         looks like the start of another log of the same period.
     """
+    rows = possible_steps_back(first, last, process, local=local)
+    if rows is None or not len(rows):
+        return np.zeros(0, np.int64)
+    logs = 1 + int((_seams(process)[1:] & (first[:-1] > last[1:])).sum())
+    is_reversed = len(first) > 2 and bool((np.diff(first) <= 0).all() or (np.diff(last) <= 0).all())
+    return rows[:0] if is_reversed or len(rows) > min(logs + len(first) // 20, MAX_STEPS) else rows
+
+
+def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64 | None:
+    """Does what `steps_back` does without judging the order of the lines. Returns None if there are far too many."""
     drops = np.append(0, first[:-1] - last[1:])
     if drops.max() <= 0 and (np.array_equal(first, last) or (np.diff(first) >= 0).all() or (np.diff(last) >= 0).all()):
         return np.zeros(0, np.int64)
     order = order_by(process)
     back = np.flatnonzero((np.diff(process[order]) == 0) & (last[order[1:]] < first[order[:-1]]))
     if len(back) > MAX_STEPS * 100:
-        return np.zeros(0, np.int64)
+        return None
     falls = np.append(0, first[:-1] - first[1:])
     rows = {a + 1 + int(falls[a + 1 : b + 1].argmax()) for a, b in zip(order[back], order[back + 1], strict=True)}
     long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist() if local else []
     rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
-    logs = 1 + int((_seams(process) & (drops > 0)).sum())
-    is_reversed = len(first) > 2 and bool((falls >= 0).all() or (np.diff(last) <= 0).all())
-    is_unordered = is_reversed or len(rows) > min(logs + len(first) // 20, MAX_STEPS)
-    return np.array([] if is_unordered else sorted(rows), np.int64)
+    return np.array(sorted(rows), np.int64)
 
 
 def _is_clock_change(times: Int64, row: int) -> bool:

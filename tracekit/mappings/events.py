@@ -10,10 +10,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Codes, Values
 from tracekit.history.sessions import READS
@@ -136,6 +137,8 @@ def _one_after_another(
     small = (overlap > 0) & (overlap <= rounding)
     if not mapping.sequential:
         small &= ~isin(process[1:], process[1:][large])
+    if mapping.sequential is None and not guesses.excerpt.is_whole:
+        _compare_with_earlier(columns["process"], process[1:][small], process[1:][large], guesses.excerpt)
     if mapping.sequential is False or not small.any():
         return {}
     if mapping.sequential is None:
@@ -160,6 +163,17 @@ def _one_after_another(
     start[later] = end[earlier]
     start[copies] = start[originals]
     return {"start": as_values(start, columns["start"].present)}
+
+
+def _compare_with_earlier(process: Values, sequential: Codes, concurrent: Codes, excerpt: Excerpt) -> None:
+    """Doubts a log in which a process seems to make one call at a time in one piece, and several in another."""
+    sorts = []
+    for sort, codes in (("sequential", sequential), ("concurrent", concurrent)):
+        names = {process.labels[code] for code in unique(codes[codes >= 0]).tolist()}
+        sorts.append(names.union(excerpt.memory.get(sort, ())))
+        excerpt.memory[sort] = sorted(sorts[-1])
+    if sorts[0] & sorts[1]:
+        excerpt.doubts.append("a process makes several calls at once in only some pieces")
 
 
 def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int64, Int64]:

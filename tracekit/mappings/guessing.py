@@ -8,6 +8,7 @@ from functools import partial
 from typing import Any
 
 from tracekit.base.statements import Assumed
+from tracekit.formats.excerpt import Excerpt
 from tracekit.mappings.mapping import MappingFile, OtherReading, Source
 from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
@@ -19,10 +20,13 @@ class Guesses:
     """The guesses about one log.
 
     read: reads the log with another mapping.
+    excerpt: the lines of the log that are being read.
     """
 
-    def __init__(self, mapping: MappingFile, read: Callable[[MappingFile], Trace]) -> None:
-        self.mapping, self.read = mapping, read
+    def __init__(
+        self, mapping: MappingFile, read: Callable[[MappingFile], Trace], excerpt: Excerpt | None = None
+    ) -> None:
+        self.mapping, self.read, self.excerpt = mapping, read, excerpt or Excerpt()
         self.made: list[Guess] = []
 
     def add(self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any) -> None:

@@ -20,7 +20,8 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.words import count
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.formats.accounting import Ledger
+from tracekit.formats.accounting import USED, Ledger
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.text import (
     Rejects,
     coded,
@@ -56,6 +57,8 @@ from tracekit.vocabulary import domain_fields
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
 SHOWN = 6
+OP_NAME = "tracekit.op"
+"""In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that excerpt."""
 WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "lines that the pattern matches"}
 
 
@@ -71,17 +74,22 @@ def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
     return [read_with(path, load_mapping(mapping_path))]
 
 
-def read_with(path: Path, mapping: MappingFile, data: bytes | None = None) -> Trace:
+def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excerpt: Excerpt | None = None) -> Trace:
     """Does what `read_mapped` does with a loaded mapping. `data` can replace the file's contents."""
     if mapping.layout.kind == "spans":
         return read_spans_with([path], mapping)
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
         plain = data if mapping.layout.keep_colours else strip_colours(data)
-        rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain)
+        rejects = Ledger(path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt)
         paths = [column for source in mapping.sources for column in source.paths]
         table = read_table(plain, mapping.layout, path, paths, rejects, _bulk_columns(mapping))
-        guesses = Guesses(mapping, partial(read_with, path, data=data))
+        guesses = Guesses(mapping, partial(read_with, path, data=data), excerpt)
+        if rejects.places is not None:
+            guesses.excerpt.require_whole("JSON that is not one object per line", "write one object per line")
+        if mapping.layout.kind == "csv" and not guesses.excerpt.is_whole and len(table):
+            headers = np.flatnonzero(rejects.status[: table.lines[0]] == USED) + 1
+            guesses.excerpt.keep += headers[:1].tolist()
         if mapping.servers is not None:
             from tracekit.mappings.servers import Servers
 
@@ -121,7 +129,7 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
 def _apply(path: Path, guesses: Guesses, table: Table, rejects: Ledger) -> Trace:
     mapping = guesses.mapping
     for source in mapping.sources:
-        _require(path, mapping, source, table)
+        _require(path, mapping, source, table, guesses.excerpt)
     guesses.add_choices_of_draft()
     reader = _Reader(table, rejects, guesses)
     tables = [reader.calls_or_events(sources) for sources in (*mapping.events, mapping.operation) if sources]
@@ -156,10 +164,17 @@ def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]
     return _Reader(table, Rejects("")).columns(sources)
 
 
-def _require(path: Path, mapping: MappingFile, source: Source, table: Table) -> None:
+def _require(path: Path, mapping: MappingFile, source: Source, table: Table, excerpt: Excerpt) -> None:
     """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as optional."""
+    seen = excerpt.memory.setdefault("columns", [])
     for name in source.paths:
-        if source.optional or name in mapping.layout.slots or table.column(name).present.any() or name in table.names():
+        if source.optional or name in mapping.layout.slots or name in seen:
+            continue
+        if table.column(name).present.any() or name in table.names():
+            seen.append(name)
+            continue
+        if not excerpt.is_last:
+            excerpt.missing.append(name)
             continue
         near = nearest(re.split(r"[.\[]", name)[0], table.names())
         raise TracekitError(
@@ -236,6 +251,7 @@ class _Reader:
 
     def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
         self.table, self.rejects, self.guesses = table, rejects, guesses
+        self.excerpt = guesses.excerpt if guesses else Excerpt()
         self.assumed: list[str] = []
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
         self.zones: set[int | None] = set()
@@ -354,6 +370,10 @@ class _Reader:
         target, unit = source.target, source.unit or "ns"
         values = as_typed(values, self.table.decimal_comma)
         step = resolution(values, unit) if source.constant is None else 1
+        if not self.excerpt.is_whole:  # A few lines may all have round times.
+            finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.line}:{source.columns}"
+            step = min(step, finest.get(name, step)) if len(values.distinct) else finest.get(name, step)
+            finest |= {name: step} if len(values.distinct) else {}
         self.resolutions[target] = max(step, self.resolutions.get(target, 1))
         if target in INSTANTS:
             self.zones |= zones_of(values, unit)
@@ -381,7 +401,14 @@ class _Reader:
             known &= (following >= ends) | (alike[np.minimum(following, len(codes) - 1)] == alike[last])
         filled = np.empty_like(values.codes)
         filled[order] = np.where(known, codes[last], codes)
-        number = int((filled != values.codes).sum())
+        lines = self.table.lines
+        number = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
+        if not self.excerpt.is_whole:
+            origins = lines.copy()
+            origins[order[known]] = lines[order[last[known]]]
+            self.excerpt.needs.append((lines, origins))
+            given = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
+            self.excerpt.keep += lines[given[np.unique(of[given], return_index=True)[1]]].tolist()
         if number:
             self.assumed.append(f"{source.target}: carried from an earlier line in {count(number, 'row')}")
         return Values(filled, values.distinct)
@@ -465,6 +492,8 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
     for target, values in events.columns.items():
         if target != "vclock":
             columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
+    if "op" in events.columns and not guesses.excerpt.is_whole:
+        columns |= _op_names(events.columns["op"], typed=reader.table.typed)
     if "vclock" in events.columns:
         processes, columns["vclock"], conventions = _clocks(events.columns, processes, reader, rows)
         inferred += conventions
@@ -506,6 +535,14 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     if as_json or not values.is_text:
         return _expand(values, list(map(json_text, values.items)) if as_json else values.labels, pa.string())
     return _expand(values, values.distinct, pa.string())
+
+
+def _op_names(values: Values, *, typed: bool) -> dict[str, AnyColumn]:
+    """Returns the column `OP_NAME`, unless the log numbers its operations itself."""
+    items = (values if typed else _parse_strings(values, as_json=False, singly=False)).distinct
+    if not len(items) or (isinstance(items, pa.Array) and pa.types.is_integer(items.type)):
+        return {}
+    return {OP_NAME: from_arrow(values.texts())}
 
 
 def _parse_strings(values: Values, *, as_json: bool, singly: bool) -> Values:

@@ -93,16 +93,45 @@ class Timeline:
         sources = (source for source in self.mapping.sources if source.target in INSTANTS and source.columns)
         periods = {rollovers.period_of(source.unit) for source in sources}
         period = periods.pop() if len(periods) == 1 else 0
+        written, excerpt = self.times[0], self.guesses.excerpt
         if period:
             self._unwrap(period)
+        if not excerpt.is_whole:
+            self._continue(written, period)
         if None in self.zones and self.mapping.zone is None:
             self._guess_zone(period)
         self._follow_lines()
+        if not excerpt.is_whole:
+            excerpt.shifts = self.lines, self.times[0] - written
+            excerpt.keep += self.lines[self.lines < excerpt.own.stop][-1:].tolist()
         if self.has_moved:
             for (table, name), times, present in zip(self.places, self.times, self.present, strict=True):
                 spread = np.zeros(len(present), np.int64)
                 spread[self.rows] = times
                 table[name] = as_values(spread, present)
+
+    def _continue(self, written: Int64, period: int) -> None:
+        """Moves the earlier lines of an excerpt to the times that they had, and the new lines with the last of them."""
+        excerpt = self.guesses.excerpt
+        earlier = int(np.searchsorted(self.lines, excerpt.own.start))
+        if earlier:
+            shifts = np.array(excerpt.memory["shifts"], np.int64)[self.lines[:earlier] - 1]
+            shifts -= (self.times[0] - written)[:earlier]
+            self._move(np.append(shifts, np.full(len(written) - earlier, shifts[-1])))
+        if period and (np.diff(self.times[0][max(earlier - 1, 0) :]) < -period // 24).any():
+            excerpt.doubts.append("times without a full date go back")
+
+    def _steps_back(self, first: Int64, last: Int64) -> Int64:
+        excerpt, local = self.guesses.excerpt, None in self.zones
+        if excerpt.is_whole:
+            return rollovers.steps_back(first, last, self.process, local=local)
+        # Only the number of steps in the whole log can show that its lines are in no order.
+        steps = rollovers.possible_steps_back(first, last, self.process, local=local)
+        if steps is None:
+            excerpt.memory["steps"] = rollovers.MAX_STEPS + 1
+        elif excerpt.tally("steps", self.lines[steps]) <= rollovers.MAX_STEPS:
+            return steps[self.lines[steps] >= excerpt.own.start]
+        return np.zeros(0, np.int64)
 
     def _move(self, shifts: Int64 | int) -> None:
         if np.any(shifts):
@@ -161,7 +190,7 @@ class Timeline:
         if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
             return
         first, last = self._extents()
-        steps = rollovers.steps_back(first, last, self.process, local=None in self.zones)
+        steps = self._steps_back(first, last)
         if not len(steps):
             return
         if in_order is None:

@@ -33,8 +33,12 @@ def as_log(trace: Trace) -> Trace:
     A process is missing if a vector clock or a received message names it but it has no events. Its start is missing if
     its `seq` does not begin at 0. The run's own declarations take precedence.
     """
-    first = first_seqs(trace)
-    absent = [name for name in _mentioned_processes(trace) if name not in first and name != NEMESIS]
+    return with_coverage(trace, first_seqs(trace), mentioned_processes(trace))
+
+
+def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[str]) -> Trace:
+    """Does what `as_log` does, given the `first_seqs` and the `mentioned_processes` of the log."""
+    absent = [name for name in mentioned if name not in first and name != NEMESIS]
     late = [name for name, place in first.items() if place > 0 and name != NEMESIS]
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
     coverage.update((name, {"start": False, "end": False}) for name in absent)
@@ -125,6 +129,25 @@ def join(traces: Sequence[Trace]) -> Trace:
     )
 
 
+def in_sequence(earlier: Trace, later: Trace) -> Trace:
+    """Concatenates two stretches of one log. The result has the metadata of the later one."""
+    traces = earlier, later
+    components = dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
+    processes, count = process_order(list(dict.fromkeys(earlier.processes + later.processes)), list(components))
+    place = {name: code for code, name in enumerate(processes)}
+    codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
+    return replace(
+        later,
+        processes=processes,
+        components=count,
+        process=np.append(codes[0][earlier.process], codes[1][later.process]),
+        seq=np.append(earlier.seq, later.seq),
+        kind=np.append(earlier.kind, later.kind),
+        columns={name: _column(name, traces, codes) for name in {**earlier.columns, **later.columns}},
+        kept=None if earlier.kept is None or later.kept is None else np.append(earlier.kept, later.kept),
+    )
+
+
 def _is_about(inferred: str, subject: str) -> bool:
     """Whether a reader's inference concerns a subject that joining works out again."""
     return isinstance(inferred, Statement) and inferred.facts.get("about") == subject
@@ -173,7 +196,7 @@ def first_seqs(trace: Trace) -> dict[str, int]:
     return {name: int(first[code]) for code, name in enumerate(trace.processes) if present[code]}
 
 
-def _mentioned_processes(trace: Trace) -> dict[str, None]:
+def mentioned_processes(trace: Trace) -> dict[str, None]:
     """Returns the processes that must have had events: components of clocks, and senders of received messages."""
     named = dict.fromkeys(trace.processes[: trace.components] if "vclock" in trace else ())
     peer, message = trace.get("peer"), trace.get("message")

@@ -43,6 +43,8 @@ class Start(Enum):
     """It is a log that lacks the test's setup. That may be an excerpt, or all the operations without the rest."""
     CITED = auto()
     """The operations are those that a checker cites."""
+    EARLIER = auto()
+    """They are a later stretch of a history whose start has been judged already."""
 
 
 def find_ellipses(rejects: Ledger, operations: Int64) -> Int64:
@@ -67,6 +69,8 @@ def with_ellipses(trace: Trace, lines: Int64) -> Trace:
 
 def with_beginning(trace: Trace, start: Start) -> Trace:
     """Adds what follows from where a history begins, if the test's own start is not recorded."""
+    if start is Start.EARLIER:
+        return _maybe_converging(trace, operations_of(trace)) if _ends_early(trace) else trace
     proof = "a checker cites only some operations" if start is Start.CITED else _why_excerpt(trace)
     evidence = proof or ("the log lacks the test's setup" if start is Start.NOT_LOGGED else None)
     if evidence is None:

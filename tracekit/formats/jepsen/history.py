@@ -16,6 +16,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
@@ -89,13 +90,15 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no map is an operation, or operations without a process overlap.
     """
-    return [_read(path, apart=False)]
+    return [read_excerpt(path, Excerpt())]
 
 
-def _read(path: Path, apart: bool) -> Trace:
-    """Reads the history. apart: see `_clients`."""
+def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
+    """Reads a file that holds some operations of a history. Raises TracekitError like `read`. apart: see `_clients`."""
     maps, pasted = _scan(path)
-    rejects = Ledger(path.name, NAME, maps.whole_text)
+    if pasted and pasted.are_cited:
+        excerpt.require_whole("operations that a checker cites")
+    rejects = Ledger(path.name, NAME, maps.whole_text, excerpt=excerpt)
     rows = _Rows(maps, rejects)
     for status, reason in REASONS.items():
         rows.skip(maps.status == status, reason)
@@ -104,6 +107,8 @@ def _read(path: Path, apart: bool) -> Trace:
     process, kind = maps.names["process"], maps.names["type"]
     invoke, ok = (rows.usable & kind.present & (kind.values == kind.code(name)) for name in ("invoke", "ok"))
     anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
+    if anonymous:
+        excerpt.require_whole("a history without :process", "give every operation a :process")
     rows.skip(~process.present & (not anonymous), "the operation names no process")
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
     rows.skip(~known[kind.values], "the operation's type is none of invoke, ok, fail, info")
@@ -134,7 +139,7 @@ def _read(path: Path, apart: bool) -> Trace:
     trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
     if pasted and pasted.are_cited:
         return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
-    return with_test(trace, path, pasted.test if pasted else None)
+    return with_test(trace, path, pasted.test if pasted else None, Start.UNKNOWN if excerpt.is_start else Start.EARLIER)
 
 
 def _scan(path: Path) -> tuple[Maps, Pasted | None]:
@@ -208,7 +213,7 @@ def _guess_clients(path: Path, with_invocations: bool) -> Guess:
         return Guess(Assumed.READER, "clients: one for each operation", "no :process", declare)
     other = Alternative(
         "each operation has a client of its own", "the history has no :process", declare,
-        lambda: _read(path, apart=True), reverses=(VIOLATION,),
+        lambda: read_excerpt(path, Excerpt(), apart=True), reverses=(VIOLATION,),
     )  # fmt: skip
     return Guess(Assumed.READER, "clients: one", "no :process, and calls and responses alternate", declare, [other])
 

@@ -12,6 +12,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
@@ -74,6 +75,11 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a history line.
     """
+    return read_excerpt(path, Excerpt())
+
+
+def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
+    """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
     data = with_plain_spaces(read_bytes(path)).replace(b"\r\n", b"\n")
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans) and SETUP.search(data):
@@ -89,17 +95,23 @@ def read(path: Path) -> list[Trace]:
     feeds, traces = offsets_of(b"\n", data), []
     for number, (begin, end) in enumerate(pairwise(cuts), 1):
         own = spans[slice(*np.searchsorted(spans[:, 0, 0], [begin, end]))]
-        trace = _history(path, data, begin, end, own, feeds)
+        trace = _history(path, data, begin, end, own, feeds, excerpt)
         before_first = data[begin : own[0, 0, 0]]
         is_cut = b"jepsen worker" in data[slice(*own[0, 0])] and not STARTED.search(before_first)
-        trace = with_test(trace, path, before_first, Start.NOT_LOGGED if is_cut else Start.UNKNOWN)
+        start = Start.NOT_LOGGED if is_cut else Start.UNKNOWN
+        trace = with_test(trace, path, before_first, start if excerpt.is_start else Start.EARLIER)
         traces.append(trace if len(cuts) == 2 else replace(trace, path=f"{path}#{number}"))
     return traces
 
 
-def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64) -> Trace:
+def is_operation(line: bytes) -> bool:
+    """Whether a line is an operation."""
+    return LINE.match(with_plain_spaces(line).rstrip(b"\r\n")) is not None
+
+
+def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64, excerpt: Excerpt) -> Trace:
     """Reads the operations in one stretch of the text. feeds: the offsets of all line feeds."""
-    rejects = Ledger(path.name, NAME, data[begin:end], int(np.searchsorted(feeds, begin)) + 1)
+    rejects = Ledger(path.name, NAME, data[begin:end], int(np.searchsorted(feeds, begin)) + 1, excerpt)
     lines = np.searchsorted(feeds, spans[:, 0, 0]) + 1
     rejects.use(lines)
     rejects.ignore(_other_output(rejects, lines))
@@ -115,6 +127,7 @@ def _history(path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds:
         "index": Column(np.arange(len(kept))), "line": Column(lines[kept]), "source": constant(path.name, len(kept))
     }  # fmt: skip
     if (recovery := data.find(RECOVERY, begin, end)) >= 0:
+        excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
         final = (spans[kept, 0, 0] > recovery) & ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         columns["final?"] = coded(["true"], np.where(final, 0, -1))
     trace = assemble(columns, at=str(path), path=str(path), inferred=(*inferred, index_from_line_order()))

@@ -219,11 +219,26 @@ def _between_operations(data: bytes) -> int:
     end, follows = data.rfind(b"\n") + 1, False
     for _ in range(LOOK_BACK):
         start = data.rfind(b"\n", 0, max(end - 1, 0)) + 1
-        is_operation = bool(_ONE_LINE.fullmatch(data, start, end) and TYPE.search(data, start, end))
-        if is_operation and follows:
+        is_whole = bool(_ONE_LINE.fullmatch(data, start, end) and TYPE.search(data, start, end))
+        if is_whole and follows:
             return end
-        end, follows = start, is_operation
+        end, follows = start, is_whole
     return 0
+
+
+def after_last_operation(data: bytes) -> int:
+    """Does what `_between_operations` does, but need not wait for the next line if the last one is not indented."""
+    end = data.rfind(b"\n") + 1
+    last = data[data.rfind(b"\n", 0, max(end - 1, 0)) + 1 : end]
+    return (
+        end if last.startswith((b"{", b"#")) and is_operation(last) and b"#_" not in data else _between_operations(data)
+    )
+
+
+def is_operation(line: bytes) -> bool:
+    """Whether a line is one whole operation."""
+    is_balanced = all(line.count(opening) == line.count(closing) for opening, closing in (b"{}", b"[]"))
+    return is_balanced and bool(_ONE_LINE.fullmatch(line) and TYPE.search(line))
 
 
 def _scan_piece(piece: Piece, source: Callable[[bytes], Source]) -> _Scanned:

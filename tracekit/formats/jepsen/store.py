@@ -48,7 +48,7 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
     """
     name, folder = path.name, path.absolute().parent
     stored = name.startswith("history.")
-    if stored and (beside := next((p for p in (folder / LOG, folder / f"{LOG}.gz") if p.is_file()), None)):
+    if beside := log_beside(path):
         name, log = LOG, head_of(beside)
     test = (log or b"").decode("utf-8", "replace")
     workloads = _option(test, "workload", "-w") or _option(test, "name")
@@ -66,7 +66,7 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
         claims = ("consistency.durability",)
     if not workloads or start is Start.CITED:
         trace = with_beginning(trace, start)
-    elif not model and not claims:
+    elif not model and not claims and start is not Start.EARLIER:
         trace = with_fresh_keys(trace)
     if not model and not claims:
         return trace
@@ -75,6 +75,14 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
     return replace(
         trace, run=replace(trace.run, model=model or trace.run.model, claims=claims), inferred=(*trace.inferred, note)
     )
+
+
+def log_beside(history: Path) -> Path | None:
+    """Returns the log of the test whose store holds a history."""
+    if not history.name.startswith("history."):
+        return None
+    folder = history.absolute().parent
+    return next((log for log in (folder / LOG, folder / f"{LOG}.gz") if log.is_file()), None)
 
 
 def _option(test: str, name: str, short: str = "") -> list[str]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
+from tracekit.base.arrays import Int64
 from tracekit.errors import TracekitError
 from tracekit.formats.native.json_values import ARROW, JSON, KEY, Want
 from tracekit.formats.text import Rejects
 from tracekit.trace.accounts import Account, accounts_from_json
+from tracekit.trace.join import as_log
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace
@@ -25,6 +27,7 @@ class Metadata:
     Attributes
     ----------
     sections: the number of header lines. Each starts a log.
+    headers, ends: the numbers of those lines, and of the lines that say whether a log is complete.
     run, processes, columns, set_aside: what the headers declare. The first declaration counts, and one that differs is
     skipped.
     closed, typed: whether all processes, and all columns, are declared.
@@ -34,7 +37,8 @@ class Metadata:
     def __init__(self, at: str, rejects: Rejects) -> None:
         self.at = at
         self.rejects = rejects
-        self.sections = 0
+        self.headers: list[int] = []
+        self.ends: list[int] = []
         self.raw: dict[str, Any] = {}
         self.run = Run()
         self.processes: list[str] = []
@@ -43,6 +47,10 @@ class Metadata:
         self.accounts: tuple[Account, ...] = ()
         self._unclosed = False
         self._ended = False
+
+    @property
+    def sections(self) -> int:
+        return len(self.headers)
 
     @property
     def closed(self) -> bool:
@@ -72,6 +80,7 @@ class Metadata:
     def end(self, complete: Any, line: int) -> None:
         """Reads a line that says whether the log is complete up to here."""
         self._ended = complete is True
+        self.ends.append(line)
         if not isinstance(complete, bool):
             self.rejects.add(line, "tracekit.complete is neither true nor false", str(complete), "tracekit.complete")
 
@@ -91,7 +100,7 @@ class Metadata:
                 help="a newer tracekit reads it",
             )  # fmt: skip
         self._unclosed |= self.sections > 0 and not self._ended
-        self.sections += 1
+        self.headers.append(line)
         for name in KNOWN:
             value = row.get(f"tracekit.{name}")
             if value is None:
@@ -137,6 +146,28 @@ class Metadata:
             self.accounts += accounts_from_json(value)
         except ValueError:
             raise _malformed("accounts", value, "a list like `inputs` in the JSON result", at) from None
+
+
+class NativeLog(NamedTuple):
+    """The events of a native log, before its metadata adds a history and coverage.
+
+    Attributes
+    ----------
+    lines: the line of each row from which the trace was assembled.
+    has_own_lines: whether the log records `source` or `line` itself.
+    is_closed: whether it declares all its processes.
+    """
+
+    trace: Trace
+    metadata: Metadata
+    lines: Int64
+    has_own_lines: bool
+    is_closed: bool
+
+    def whole(self) -> Trace:
+        """Returns the trace of the log, if this is all of it."""
+        trace = self.metadata.add_history(self.trace)
+        return trace if self.is_closed else as_log(trace)
 
 
 def _malformed(name: str, value: Any, want: str, at: str) -> TracekitError:

@@ -23,6 +23,7 @@ from tracekit.base.nesting import MAX_DEPTH, too_deep
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP
 from tracekit.formats.json_fields import REPEATED_KEY, repeated_keys
@@ -38,7 +39,7 @@ from tracekit.formats.native.json_lines import (
     split_events,
 )
 from tracekit.formats.native.json_values import JSON, KEY, TRANSACTION, Objects, Values, Want, quote
-from tracekit.formats.native.log_metadata import Metadata
+from tracekit.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.formats.pieces import Piece, Text
 from tracekit.formats.text import (
     BROKEN_JSON,
@@ -53,7 +54,6 @@ from tracekit.formats.text import (
 )
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.join import as_log
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import TORN, Trace
 from tracekit.vocabulary import domain_fields
@@ -97,26 +97,30 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list clocks, TK107 or TK108
         for bad metadata, TK207 if the vector clocks are too large.
     """
-    log = _Log(path)
+    return [read_excerpt(path, Excerpt()).whole()]
+
+
+def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
+    """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
+    log = _Log(path, excerpt)
     with collector_paused():
         log.parse()
     if not log.count and not log.metadata.sections:
         raise wrong_format(path, NAME, first_line(next(log.text.again([0])).data), f"events such as  {EXAMPLE}")
-    return [log.trace()]
+    return log.trace()
 
 
 class _Log:
     """The state of reading one file."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, excerpt: Excerpt) -> None:
         self.path = path
         self.text = Text(path)
-        self.rejects = Ledger(path.name, NAME, self.text)
+        self.rejects = Ledger(path.name, NAME, self.text, excerpt=excerpt)
         self.metadata = Metadata(str(path), self.rejects)
         self.count = 0
         self.lines: list[Int64] = []  # For each batch, the lines of its events,
         self.starts: list[int] = []  # and how many events come before it.
-        self.metadata_lines: list[int] = []
         self.fields: dict[str, Field] = {}
         self.wants: dict[str, Want] = {}
         self.torn: tuple[int, bytes] | None = None
@@ -136,7 +140,7 @@ class _Log:
                 self._separate_events(events.others)
                 self._add_in_bulk(events, converted)
         self._classify_bad_line(None)
-        self.rejects.use(self.metadata_lines)
+        self.rejects.use([*self.metadata.headers, *self.metadata.ends])
 
     def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
         """Returns the types in the first line, so that pieces can be converted before it is their turn."""
@@ -185,10 +189,8 @@ class _Log:
             if number in lines.ambiguous:
                 self.rejects.add(number, REPEATED_KEY.format(lines.ambiguous[number]), line.decode())
             elif COMPLETE in row and len(row) == 1:
-                self.metadata_lines.append(number)
                 self.metadata.end(row[COMPLETE], number)
             elif is_header(row):
-                self.metadata_lines.append(number)
                 self.metadata.begin(row, number)
             else:
                 self.metadata.event()
@@ -253,7 +255,7 @@ class _Log:
             if value is not None:
                 self.rejects.add(number, f"more than {MAX_FIELDS} different fields", quote(value), name)
 
-    def trace(self) -> Trace:
+    def trace(self) -> NativeLog:
         """Builds the trace."""
         metadata, at = self.metadata, str(self.path)
         names = list(dict.fromkeys((*metadata.columns, "process", "kind", *self.fields)))
@@ -285,10 +287,10 @@ class _Log:
             complete=metadata.complete,
             inferred=metadata.inferred,
         )
-        trace = metadata.add_history(self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines))
+        trace = self.rejects.close(trace, Clues(suspect=BROKEN_JSON, by_words=True), rows=lines)
         if metadata.typed:
             trace = replace(trace, columns={k: column for k, column in trace.columns.items() if k not in added})
-        return trace if metadata.closed else as_log(trace)
+        return NativeLog(trace, metadata, lines, has_own_lines=not added, is_closed=metadata.closed)
 
     def _column(self, name: str) -> AnyColumn:
         """Builds the column of a field, and lets go of its batches."""

@@ -19,6 +19,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP, narrow
 from tracekit.formats.native import json_cells
@@ -35,13 +36,12 @@ from tracekit.formats.native.csv_rows import (
 from tracekit.formats.native.json_cells import Cells
 from tracekit.formats.native.json_clocks import Clocks
 from tracekit.formats.native.json_values import TRANSACTION, Batch, Objects, Values, quote
-from tracekit.formats.native.log_metadata import Metadata
+from tracekit.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.formats.pieces import Piece, Text
 from tracekit.formats.text import Clues, as_utf8, constant, first_line, open_binary, read_block, wrong_format
 from tracekit.formats.times import NO_TIME
 from tracekit.trace.assemble import assemble, repeated_column
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, numbers_of
-from tracekit.trace.join import as_log
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.trace import CSV_METADATA, Trace
 from tracekit.vocabulary import domain_fields
@@ -75,8 +75,15 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of list clocks.
     """
+    return [read_excerpt(path, Excerpt()).whole()]
+
+
+def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
+    """Reads a file that holds the header and some rows of a table. Raises TracekitError like `read`."""
     header, text = _header_of(path), Text(path)
-    rejects, problems = Ledger(path.name, NAME, text), {name: list[tuple[int, str]]() for name in header.names}
+    excerpt.keep.append(header.line)
+    rejects = Ledger(path.name, NAME, text, excerpt=excerpt)
+    problems = {name: list[tuple[int, str]]() for name in header.names}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
     metadata = Metadata(str(path), rejects)
@@ -95,10 +102,11 @@ def read(path: Path) -> list[Trace]:
         columns |= {"vclock": column} if processes else {}
         _skip_values(problems, lines, rejects)
     text.release()
-    if not {"source", "line"} & columns.keys():
+    if not (has_own_lines := bool({"source", "line"} & columns.keys())):
         columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
     trace = assemble(columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False)
-    return [as_log(metadata.add_history(rejects.close(trace, Clues(by_words=True), rows=lines)))]
+    trace = rejects.close(trace, Clues(by_words=True), rows=lines)
+    return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)
 
 
 def _header_of(path: Path) -> Header:

@@ -23,11 +23,13 @@ from tracekit.formats.text import (
     DELIMITERS,
     MAX_TITLE_LINES,
     Rejects,
+    as_utf8,
     collector_paused,
     first_line,
     is_binary,
     offsets_of,
-    read_bytes,
+    open_binary,
+    read_block,
 )
 from tracekit.formats.values import Values
 from tracekit.mappings.damage import are_damaged
@@ -148,7 +150,13 @@ def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
 
 
 def _samples(paths: Sequence[Path]) -> dict[Path, bytes]:
-    return {path: _sample(read_bytes(path), max(MAX_BYTES // len(paths), MAX_BYTES // 64)) for path in paths}
+    return {path: _sample(_start_of(path), max(MAX_BYTES // len(paths), MAX_BYTES // 64)) for path in paths}
+
+
+def _start_of(path: Path) -> bytes:
+    """Returns more than `MAX_BYTES` of a log in UTF-8, or all of it. It may be larger than memory."""
+    with open_binary(path) as stream:
+        return as_utf8(read_block(stream, 2 * MAX_BYTES + 8, path))
 
 
 def _sample(data: bytes, size: int) -> bytes:

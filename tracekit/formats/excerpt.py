@@ -1,0 +1,72 @@
+"""What a reader needs to know if its text is only a stretch of a log (`tracekit.inputs.in_pieces`)."""
+
+from __future__ import annotations
+
+import sys
+from dataclasses import dataclass, field
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.errors import ErrorKind, TracekitError
+
+READ_WHOLE = "analyze the log without --max-memory or --follow"
+
+
+@dataclass(eq=False)
+class Excerpt:
+    """Some new lines of a log, with a few earlier ones before them and perhaps later ones. The default is a whole log.
+
+    The other lines are there so that the reader decides as it did before. They are accounted for elsewhere.
+
+    Attributes
+    ----------
+    own: the numbers of the new lines in the text.
+    is_start: whether the text has all the earlier lines. is_last: whether the log ends with it.
+    memory: plain JSON that is handed from each excerpt to the next.
+    keep: the reader adds the lines that the next excerpt must repeat.
+    needs: it adds lines in ascending order, and for each another line without which it means something else.
+    doubts: it adds a clause for each sign that the whole log would be read differently.
+    missing: it adds the columns that a mapping requires and that no line has had so far.
+    shifts: it sets the lines that have a time, and what it has added to each of the times.
+    """
+
+    at: str = ""
+    own: range = range(1, sys.maxsize)
+    is_start: bool = True
+    is_last: bool = True
+    memory: dict[str, Any] = field(default_factory=dict)
+    keep: list[int] = field(default_factory=list)
+    needs: list[tuple[Int64, Int64]] = field(default_factory=list)
+    doubts: list[str] = field(default_factory=list)
+    missing: list[str] = field(default_factory=list)
+    shifts: tuple[Int64, Int64] | None = None
+
+    @property
+    def is_whole(self) -> bool:
+        """Whether all the lines of the log are new."""
+        return self.is_start and self.is_last and self.own.start == 1
+
+    def owns(self, lines: Int64) -> Bool:
+        """Returns which lines are new."""
+        return (lines >= self.own.start) & (lines < self.own.stop)
+
+    def tally(self, name: str, lines: Int64) -> int:
+        """Counts lines of some sort, and returns how many the log has had so far."""
+        total: int = self.memory.get(name, 0) + int(np.count_nonzero(self.owns(lines)))
+        self.memory[name] = total
+        return total
+
+    def require_whole(self, what: str, step: str = "") -> None:
+        """Raises `not_in_pieces` unless this is the whole log."""
+        if not self.is_whole:
+            raise not_in_pieces(self.at, what, step)
+
+
+def not_in_pieces(at: str, what: str, step: str = "") -> TracekitError:
+    """Returns error TK114 for a log that can only be read as a whole. step: another way out."""
+    return TracekitError(
+        "TK114", "this log cannot be read in pieces", at=at, found=what, kind=ErrorKind.NOT_IN_PIECES,
+        help=f"{step or 'convert it to Parquet on a machine with enough memory'}, or {READ_WHOLE}",
+    )  # fmt: skip

@@ -1,0 +1,86 @@
+"""Chooses the format of a log from its start, as `read_traces` would, and finds the dialect for it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+
+from tracekit.formats.compression import compression_of
+from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.text import UTF_16_MARKS, head_of
+from tracekit.inputs.containers import TAR, ZIP, refuse_known_binary
+from tracekit.inputs.drafting import Drafted, draft_of
+from tracekit.inputs.in_pieces.dialect import Dialect
+from tracekit.inputs.in_pieces.jepsen import Lines, Maps
+from tracekit.inputs.in_pieces.native import Csv, JsonLines
+from tracekit.inputs.memory_files import MemoryPath
+from tracekit.inputs.readers import is_mapping, mapping_in, recorded_fields, skipped_rows, try_each
+from tracekit.inputs.reading import read_traces, validate_format
+from tracekit.inputs.recognition import INFER, NATIVE, own_reader, recognise, unknown_format
+from tracekit.inputs.wrappers import is_wrapped
+from tracekit.trace.parquet import MAGIC
+
+
+def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open: bool) -> dict[str, str]:
+    """Returns the `name` of the format, or the text of a `draft`.
+
+    start: the first lines of the log. can_open: whether the rest can be searched through `path`.
+
+    Raises
+    ------
+    TracekitError: TK114 if the file is not a plain log, and otherwise like `read_traces`.
+    """
+    for name in formats:
+        validate_format(name)
+    if start.startswith(UTF_16_MARKS):
+        raise not_in_pieces(str(path), "text in UTF-16", "convert it to UTF-8")
+    if compression_of(start) or re.match(TAR, start) or (re.match(ZIP, start) and path.suffix == ".zip"):
+        raise not_in_pieces(str(path), "an archive, or compressed data that is still growing", "unpack it")
+    if start.startswith(MAGIC) or list(formats) == [NATIVE]:
+        raise not_in_pieces(str(path), "Parquet that is not a native trace")
+    sample = MemoryPath.of_file(path, start)
+    head, format = head_of(sample), _best(sample, formats)
+    mapping = mapping_in(format) if format and is_mapping(format) else None
+    if is_wrapped(head) and not (mapping and (mapping.unwrap is False or mapping.layout.keep_colours)):
+        step = "if a mapping reads the lines as they are, add unwrap = false to it; otherwise remove the wrapper"
+        raise not_in_pieces(str(path), "lines in a wrapper such as Docker's or syslog's, or with colours", step)
+    if format and format != INFER:
+        if mapping:
+            refuse_known_binary(path, head)
+        return {"name": str(format)}
+    drafted = format.drafts.get(path) if isinstance(format, Drafted) else None
+    if known := None if drafted else (own_reader if format else recognise)(path if can_open else sample, head):
+        return {"name": known.name}
+    if not format or not head:
+        raise unknown_format(path, head)
+    refuse_known_binary(path, head)
+    return {"name": "", "draft": (drafted or draft_of([sample])).text}
+
+
+def _best(sample: Path, formats: Sequence[str]) -> str | None:
+    """Returns the format that skips the fewest rows, and among those the one with most fields."""
+    if len(formats) < 2:
+        return formats[0] if formats else None
+    outcomes = zip(formats, try_each([partial(read_traces, sample, name) for name in formats]), strict=True)
+    readings = {name: traces for name, traces in outcomes if isinstance(traces, list)}
+    if not readings:
+        read_traces(sample, formats)  # It raises the error that lists them all.
+    return min(readings, key=lambda name: (skipped_rows(readings[name]), -recorded_fields(readings[name])))
+
+
+def dialect_of(path: Path, choice: Mapping[str, str]) -> Dialect:
+    """Returns the dialect for what `choose_format` has returned. Raises TracekitError TK114 if there is none."""
+    name = choice["name"]
+    own = {"tracekit-jsonl": JsonLines(), "tracekit-csv": Csv(), "jepsen-edn": Maps(path), "jepsen-log": Lines(path)}
+    if name in own:
+        return own[name]
+    from tracekit.inputs.in_pieces.mapped import Mapped
+    from tracekit.mappings.mapping import LIBRARY, UNSAVED, load_mapping, parse_mapping
+
+    if not name:
+        return Mapped(parse_mapping(choice["draft"], UNSAVED), str(path))
+    if is_mapping(name) or (LIBRARY / f"{name}.toml").is_file():
+        return Mapped(load_mapping(Path(name) if is_mapping(name) else LIBRARY / f"{name}.toml"), str(path))
+    raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")

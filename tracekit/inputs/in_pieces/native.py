@@ -1,0 +1,82 @@
+"""tracekit's own JSON Lines and CSV, in pieces."""
+
+from __future__ import annotations
+
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.native import recording, recording_csv
+from tracekit.formats.native.csv_rows import MAX_HEADER, between_rows, find_header
+from tracekit.formats.native.json_lines import parse_object
+from tracekit.formats.native.log_metadata import NativeLog
+from tracekit.formats.pieces import after_last_line
+from tracekit.formats.text import MAX_TITLE_LINES, as_utf8
+from tracekit.inputs.in_pieces.block import Block
+from tracekit.inputs.in_pieces.dialect import Dialect, Reading, is_table_row
+from tracekit.trace.join import first_seqs, mentioned_processes, with_coverage
+from tracekit.trace.trace import Trace
+
+MAX_HEADERS = 10_000
+
+
+class JsonLines(Dialect):
+    """The Recorder's logs."""
+
+    def cut(self, data: bytes, context: bytes) -> int:
+        """Holds back a bad line, since only the next line shows whether it was torn."""
+        end = start = after_last_line(data)
+        while start and not data[start:end].strip():
+            start = data.rfind(b"\n", 0, start - 1) + 1
+        return end if parse_object(as_utf8(data[start:end])) is not None else start
+
+    def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
+        """Keeps each header with the line before it, which shows whether the previous log was closed."""
+        log = recording.read_excerpt(file, excerpt)
+        headers, ends = log.metadata.headers, log.metadata.ends
+        if len(headers) > MAX_HEADERS:
+            raise not_in_pieces(excerpt.at, f"more than {MAX_HEADERS:,} lines of metadata")
+        for lines in (log.lines, np.array(ends, np.int64)):
+            before = np.searchsorted(lines, [*headers, block.lines + 1]) - 1
+            excerpt.keep += lines[before[before >= 0]].tolist()
+        has_ended = max(ends, default=0) > max([0, *headers[-1:], *log.lines[-1:].tolist()])
+        return _reading(log, excerpt)._replace(ended=has_ended)
+
+
+class Csv(Dialect):
+    """Tables with the schema's columns."""
+
+    def cut(self, data: bytes, context: bytes) -> int:
+        """Cuts after the header and outside quotes."""
+        header = find_header(context or data[: after_last_line(data[:MAX_HEADER])])
+        if header is None:  # The reader says what is wrong.
+            return after_last_line(data) if data.count(b"\n") >= MAX_TITLE_LINES else 0
+        return between_rows(header._replace(line=0) if context else header)(data)
+
+    def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
+        """Reads the rows below the header, which is part of the context."""
+        return _reading(recording_csv.read_excerpt(file, excerpt), excerpt)
+
+    def is_record(self, line: bytes) -> bool:
+        """A cell may have line breaks."""
+        return is_table_row(line)
+
+
+def _reading(log: NativeLog, excerpt: Excerpt) -> Reading:
+    excerpt.keep += log.metadata.headers
+    lines = log.lines if log.trace.kept is None else log.lines[log.trace.kept]
+    return Reading(log.trace, lines, has_own_lines=log.has_own_lines, finish=partial(_finish, log, excerpt))
+
+
+def _finish(log: NativeLog, excerpt: Excerpt, piece: Trace) -> Trace:
+    """Adds the history that the headers store, and the coverage of all pieces so far."""
+    piece = log.metadata.add_history(piece)
+    if log.is_closed:
+        return piece
+    first, mentioned = (excerpt.memory.setdefault(name, {}) for name in ("first", "mentioned"))
+    for name, seq in first_seqs(piece).items():
+        first[name] = min(seq, first.get(name, seq))
+    mentioned |= mentioned_processes(piece)
+    return with_coverage(piece, first, mentioned)

@@ -1,0 +1,209 @@
+"""Cuts the bytes of a log into blocks of whole records, as they arrive."""
+
+from __future__ import annotations
+
+import json
+from codecs import BOM_UTF8
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from enum import IntEnum
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.pieces import after_last_line
+from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_TITLE_LINES, is_binary, open_binary, read_block
+from tracekit.inputs.drafting import Drafted
+from tracekit.inputs.in_pieces.block import Block
+from tracekit.inputs.in_pieces.choice import choose_format, dialect_of
+from tracekit.inputs.in_pieces.stream import Stream
+from tracekit.inputs.readers import MISFITS
+from tracekit.inputs.recognition import INFER
+from tracekit.trace.join import in_sequence
+from tracekit.trace.trace import Trace
+
+SAMPLE = 1 << 24
+"""A mapping is drafted, or the best of several formats is chosen, from this many bytes."""
+MAX_PENDING = MAX_FIRST_LINE
+"""The limit on the bytes that wait for the end of a record, or for the log's first event."""
+
+
+def read_in_pieces(path: Path, formats: Sequence[str], size: int) -> Iterator[Trace]:
+    """Yields the events of a plain or compressed log, about `size` bytes of text at a time. See `LogReader`.
+
+    The last piece has the metadata of the whole log, and may have no events.
+    """
+    reader = LogReader(path, formats)
+    with open_binary(path) as stream:
+        start = read_block(stream, wanted := SAMPLE if _needs_sample(formats) else HEAD, path)
+        start += stream.readline(MAX_FIRST_LINE) if len(start) == wanted else b""
+    reader.choose(start, can_open=True)
+    del start
+    with open_binary(path) as stream:
+        is_last = False
+        while not is_last:
+            data = read_block(stream, max(size, 1), path)
+            is_last = len(data) < max(size, 1)
+            piece = reader.feed(data, is_last)
+            del data
+            if piece is not None:
+                yield piece
+            del piece
+
+
+def _needs_sample(formats: Sequence[str]) -> bool:
+    return len(formats) > 1 or any(name == INFER and not isinstance(name, Drafted) for name in formats)
+
+
+class _End(IntEnum):
+    """What ends with some bytes."""
+
+    NONE = 0
+    FILE = 1
+    LOG = 2
+
+
+@dataclass
+class _Position:
+    """How much of a file has been read. is_marked: whether it starts with a byte-order mark."""
+
+    path: str
+    name: str
+    consumed: int = 0
+    lines: int = 0
+    is_marked: bool = False
+
+
+class LogReader:
+    """Turns the bytes of one log into traces, which together have the events that `read_traces` finds.
+
+    Each piece has the metadata of the log from its start. Lines that were shipped twice are dropped only within a
+    piece. If a line has a call and its response, the events of a piece are in time order, but pieces may overlap.
+
+    Parameters
+    ----------
+    formats: as for `read_traces`.
+    state: what `state` has returned. The caller then feeds the bytes from `consumed` on.
+
+    Raises
+    ------
+    TracekitError: like `read_traces`; TK114 of the kind NOT_IN_PIECES if the log can only be read as a whole.
+    """
+
+    def __init__(self, path: Path, formats: Sequence[str], state: Mapping[str, Any] | None = None) -> None:
+        state = json.loads(json.dumps(state or {}))
+        self._formats, self._pending = formats, b""
+        self._path = path if state.get("path", str(path)) == str(path) else Path(state["path"])
+        self._position = _Position(**state["position"]) if state else _Position(str(path), path.name)
+        self._tails = [(_Position(**place), text.encode("latin-1")) for place, text in state.get("tails", ())]
+        self._choice: dict[str, str] | None = state.get("format")
+        self._stream: Stream | None = None
+        if self._choice:
+            self._stream = Stream(self._path, dialect_of(self._path, self._choice), state["stream"])
+
+    @property
+    def consumed(self) -> int:
+        """The bytes of the current file that have become events or have been accounted for."""
+        return self._position.consumed
+
+    @property
+    def ended(self) -> bool:
+        """Whether the last record so far is the log's own end marker."""
+        return self._stream is not None and self._stream.ended
+
+    def state(self) -> dict[str, Any]:
+        """Returns plain JSON from which another reader can carry on."""
+        state = {
+            "path": str(self._path), "position": asdict(self._position), "format": self._choice,
+            "tails": [(asdict(position), data.decode("latin-1")) for position, data in self._tails],
+            "stream": self._stream and self._stream.state(),
+        }  # fmt: skip
+        return dict(json.loads(json.dumps(state)))
+
+    def rotate(self, path: Path) -> None:
+        """Continues in a new file, from its start. What was held back of the old one becomes part of the next piece."""
+        if self._pending:
+            self._tails.append((self._position, self._pending))
+        self._position, self._pending = _Position(str(path), path.name), b""
+
+    def choose(self, start: bytes, *, can_open: bool = False) -> Stream:
+        """Chooses the format from the first lines. See `choose_format`."""
+        choice = choose_format(self._path, self._formats, start, can_open=can_open)
+        self._stream, self._choice = Stream(self._path, dialect_of(self._path, choice), {}), choice
+        return self._stream
+
+    def feed(self, data: bytes, last: bool = False) -> Trace | None:
+        """Takes the next bytes, and returns the piece that they complete, if any.
+
+        last: whether the log ends here. There is then always a piece.
+        """
+        self._pending += data
+        piece = None
+        while self._tails:
+            position, tail = self._tails[0]
+            piece = _continued(piece, self._read(position, tail, _End.FILE))
+            del self._tails[0]
+        before = self.consumed
+        piece = _continued(piece, self._read(self._position, self._pending, _End.LOG if last else _End.NONE))
+        self._pending = self._pending[self.consumed - before :]
+        if len(self._pending) > MAX_PENDING + len(data):
+            what = f"{len(self._pending) / 1e6:,.0f} MB without a line that is a whole event"
+            raise not_in_pieces(self._position.path, what, "write one event on each line")
+        return piece
+
+    def _read(self, position: _Position, data: bytes, end: _End) -> Trace | None:
+        """Returns the piece for the whole records at the start of some bytes, and moves the position past them."""
+        stream = self._stream or self._try_to_choose(data, end)
+        if stream is None:
+            return None
+        position.is_marked |= position.consumed == 0 and data.startswith(BOM_UTF8)
+        start = len(BOM_UTF8) if position.is_marked and position.consumed == 0 else 0
+        own, size = (len(data), len(data)) if end else _cut(stream, data)
+        if not own and not end:
+            return None
+        mark = BOM_UTF8 if position.is_marked else b""
+        block = Block(
+            self._path.name, stream.context, memoryview(data)[start:size], position.name, position.lines, mark
+        )
+        lines = int(np.searchsorted(block.starts, len(block.text) - (size - own))) - len(stream.context)
+        try:
+            piece = stream.read(block, lines, position.path, is_last=end is _End.LOG, may_wait=not end)
+        except TracekitError as error:
+            has_no_events = error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE)
+            if end or stream.rows or not (has_no_events or (error.code in MISFITS and len(data) < HEAD)):
+                raise
+            return None  # The first event may be still to come.
+        if piece is not None:
+            position.consumed, position.lines = position.consumed + own, position.lines + lines
+        return piece
+
+    def _try_to_choose(self, data: bytes, end: _End) -> Stream | None:
+        """Chooses the format, unless the first few lines say too little. A table may have a title above its header."""
+        start = data if end and len(data) <= SAMPLE else data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
+        if end or len(data) >= HEAD or start.count(b"\n") > MAX_TITLE_LINES:
+            return self.choose(start or data) if start or end or is_binary(data) else None
+        if not start or _needs_sample(self._formats):
+            return None
+        try:
+            return self.choose(start)
+        except TracekitError as error:
+            if error.code in MISFITS:
+                return None
+            raise
+
+
+def _cut(stream: Stream, data: bytes) -> tuple[int, int]:
+    """Returns how many bytes can become events now, and how many are read for that."""
+    context = "".join(line.text for line in stream.context[:MAX_TITLE_LINES]).encode("latin-1")
+    size = stream.dialect.cut(data, context)
+    ahead = stream.dialect.lookahead(size)
+    return (ahead and stream.dialect.cut(data[: size - ahead], context)) or size, size
+
+
+def _continued(earlier: Trace | None, later: Trace | None) -> Trace | None:
+    if earlier is None or later is None:
+        return later if earlier is None else earlier
+    return in_sequence(earlier, later)

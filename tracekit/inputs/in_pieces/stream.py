@@ -1,0 +1,210 @@
+"""Turns the blocks of one log into pieces, and carries over what each needs from those before it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import orjson
+
+from tracekit.base.arrays import Int64, isin, unique
+from tracekit.errors import TracekitError
+from tracekit.formats.excerpt import Excerpt
+from tracekit.inputs.in_pieces.block import Block, Line
+from tracekit.inputs.in_pieces.context import digests, examples, has_fixed_type
+from tracekit.inputs.in_pieces.dialect import Dialect, Reading, doubt
+from tracekit.inputs.in_pieces.totals import Totals
+from tracekit.inputs.memory_files import MemoryPath
+from tracekit.trace.assemble import file_order
+from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.guesses import ANY_FIELD, Guess
+from tracekit.trace.join import has_line_order
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.schema import FIELD
+from tracekit.trace.trace import SetAsides, Trace
+
+MAX_EXAMPLE = 1 << 14
+"""A longer line is repeated only if it has to be."""
+
+
+class Stream:
+    """The state of reading one log, apart from its bytes.
+
+    Attributes
+    ----------
+    path: what the reader calls the log, even after a rotation, since a mapping may take a process from the name.
+    context: the earlier lines that precede the next block. digests: of their events.
+    is_start: whether they are all the lines so far.
+    counts: by process, the events so far. rows: those of all processes, including repeated ones.
+    """
+
+    def __init__(self, path: Path, dialect: Dialect, state: Mapping[str, Any]) -> None:
+        self.path, self.dialect = path, dialect
+        self.context = [Line(*line) for line in state.get("context", ())]
+        self.digests: dict[str, str] = state.get("digests", {})
+        self.is_start: bool = state.get("is_start", True)
+        self.counts: dict[str, int] = dict(state.get("counts", {}))
+        self.rows: int = state.get("rows", 0)
+        self.ended: bool = state.get("ended", False)
+        self.memory: dict[str, Any] = state.get("memory", {})
+        self.totals = Totals(state.get("totals", {}))
+
+    def state(self) -> dict[str, Any]:
+        """Returns what the constructor takes."""
+        names = ("context", "digests", "is_start", "counts", "rows", "ended", "memory")
+        return {name: getattr(self, name) for name in names} | {"totals": self.totals.state()}
+
+    def read(self, block: Block, lines: int, at: str, *, is_last: bool, may_wait: bool) -> Trace | None:
+        """Returns the piece for the first `lines` new lines of a block, or None if it must wait for more."""
+        first = len(self.context) + 1
+        own = range(first, sys.maxsize if is_last else first + lines)
+        excerpt = Excerpt(at, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory)))
+        try:
+            reading = self.dialect.read(MemoryPath.of_file(self.path, block.text), block, excerpt)
+        except TracekitError as error:
+            if error.at and error.at.startswith((f"{self.path}, line", f"{block.name}, line")):
+                error.at = block.relocate_text(error.at.replace(str(self.path), at, 1))
+            raise
+        if reading.is_provisional and may_wait:
+            return None
+        if has_line_order(reading.trace):
+            reading = reading._replace(made_up=reading.made_up | {"index"})
+        context = self._next_context(reading, block, excerpt)
+        if not len(context) and may_wait:
+            return None
+        piece = self._piece(reading, block, excerpt)
+        self.dialect.remember(reading, excerpt, context)
+        self.context = [block.line(line) for line in context.tolist()]
+        self.digests = digests(reading.trace, _rows_of(reading, context), reading.made_up)
+        self.is_start = self.is_start and len(context) == first - 1 + lines
+        self.memory, self.ended = excerpt.memory, reading.ended
+        return replace(piece, path=at)
+
+    def _piece(self, reading: Reading, block: Block, excerpt: Excerpt) -> Trace:
+        trace = reading.trace
+        piece = self.dialect.number(_select(trace, np.flatnonzero(excerpt.owns(reading.lines))), reading, excerpt)
+        piece = replace(piece, set_aside=_of_new_lines(piece.set_aside, block, excerpt), columns=_loosely_typed(piece))
+        piece = self._count(block.relocate(piece, has_own_lines=reading.has_own_lines))
+        piece = replace(piece, inferred=(*piece.inferred, *self._doubts(reading, block, excerpt)))
+        earlier = set(reading.lines[reading.lines < excerpt.own.start].tolist())
+        used = {block.relocate_text(s.place) for s in trace.accounts[0].shapes if block.line_at(s.place) in earlier}
+        return reading.finish(self.totals.add(piece, used))
+
+    def _count(self, piece: Trace) -> Trace:
+        """Drops the lines that were shipped twice, and continues the `seq` and `index` that the reader has counted."""
+        counts_lines = has_line_order(piece)
+        if not piece.numbered:
+            piece = replace(piece, seq=file_order(piece.process, len(piece.processes)))
+        once = without_repetitions(piece)
+        rows = np.arange(len(piece)) if once.kept is None else once.kept
+        columns, seq = dict(once.columns), once.seq
+        if counts_lines:
+            columns["index"] = Column(sum(self.counts.values()) + np.arange(len(once)))
+        before = np.array([self.counts.get(name, 0) for name in piece.processes], np.int64)
+        if not piece.numbered:
+            seq = seq + before[once.process]
+        if self.rows and len(once) < len(piece):  # Recorded numbers must not start again from 0.
+            seq = piece.seq[rows] if piece.numbered else seq
+            if "index" in piece and not counts_lines:
+                columns["index"] = piece.columns["index"].take(rows)
+        totals = before + np.bincount(once.process, minlength=len(before))
+        self.counts |= zip(piece.processes, totals.tolist(), strict=True)
+        kept, self.rows = rows + self.rows, self.rows + len(piece)
+        return replace(once, seq=seq, columns=columns, kept=kept)
+
+    def _doubts(self, reading: Reading, block: Block, excerpt: Excerpt) -> Iterable[Guess]:
+        """Yields a guess for each sign that the whole log would be read differently."""
+        place = f"{block.file}:{excerpt.own.start + block.shift}"
+        again = digests(reading.trace, _rows_of(reading, np.arange(1, excerpt.own.start)), reading.made_up)
+        changed = [name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)]
+        for name in ["kind"] if "kind" in changed else changed:
+            evidence = f"the lines from {place} on change how earlier lines are read"
+            what = "those lines are other events" if name == "kind" else f"those lines have another `{name}`"
+            yield doubt(evidence, what, [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name])
+        if _are_interleaved(reading, excerpt):
+            yield doubt(f"events from {place} on belong before events of earlier lines", "their order matters")
+        for evidence in excerpt.doubts:
+            yield doubt(evidence, f"it matters that {evidence}")
+
+    def _next_context(self, reading: Reading, block: Block, excerpt: Excerpt) -> Int64:
+        """Returns the lines of a block that the next one repeats, in ascending order."""
+        dialect, rows = self.dialect, np.flatnonzero(reading.lines < excerpt.own.stop)
+        lines = unique(reading.lines[rows][examples(_select(reading.trace, rows), dialect.processes)]).tolist()
+        records = [line for line in lines if dialect.is_record(block.bytes_of(line))]
+        shapes = (shape for shape in reading.trace.accounts[0].shapes if ANY_FIELD not in shape.fields)
+        others = (block.line_at(shape.place) for shape in shapes)
+        inert = [line for line in others if 0 < line < excerpt.own.stop and dialect.is_inert(block.bytes_of(line))]
+        short = [line for line in records + inert if len(block.bytes_of(line)) <= MAX_EXAMPLE]
+        chosen = unique(np.array([*short, *records[-1:], *excerpt.keep], np.int64))
+        for _ in excerpt.needs:  # A line that is needed may need another.
+            for some, needed in excerpt.needs:
+                chosen = unique(np.append(chosen, needed[isin(some, chosen)]))
+        return chosen[chosen < excerpt.own.stop] if records or not len(rows) or excerpt.keep else chosen[:0]
+
+
+def _rows_of(reading: Reading, lines: Int64) -> Int64:
+    """Returns the events of some lines, in the order of the lines."""
+    rows = np.flatnonzero(isin(reading.lines, lines))
+    return rows[np.argsort(reading.lines[rows], kind="stable")]
+
+
+def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
+    """Whether the reader has sorted a new event before an earlier one, so that counting on gives a wrong order."""
+    trace = reading.trace
+    earlier, new = np.flatnonzero(reading.lines < excerpt.own.start), np.flatnonzero(excerpt.owns(reading.lines))
+    if not len(earlier) or not len(new) or earlier[-1] < new[0]:
+        return False
+    lasts = np.full(len(trace.processes), -1)
+    np.maximum.at(lasts, trace.process[earlier], earlier)
+    return has_line_order(trace) or (not trace.numbered and bool((new < lasts[trace.process[new]]).any()))
+
+
+def _of_new_lines(skipped: SetAsides, block: Block, excerpt: Excerpt) -> SetAsides:
+    """Removes what `assemble` has skipped in lines that are not new. The ledger has left out the rest."""
+    counts, first = dict(skipped.counts), []
+    for entry in skipped.first:
+        line = block.line_at(entry.place)
+        if line and line not in excerpt.own:
+            counts[entry.reason] -= 1
+        else:
+            first.append(entry)
+    return SetAsides({reason: number for reason, number in counts.items() if number}, tuple(first))
+
+
+def _loosely_typed(piece: Trace) -> dict[str, AnyColumn]:
+    """Returns the columns. One without values or a fixed type holds integers, which fit in with any later type."""
+    columns = dict(piece.columns)
+    for name, column in columns.items():
+        if (
+            isinstance(column, Column)
+            and column.texts is not None
+            and not len(column.texts)
+            and not has_fixed_type(name)
+        ):
+            columns[name] = Column(np.zeros(len(piece), np.int64), np.zeros(len(piece), np.bool_))
+    return columns
+
+
+def _select(trace: Trace, rows: Int64) -> Trace:
+    """Does what `Trace.select` does and forgets the rows' numbers. Consecutive rows are not copied."""
+    if not len(rows) or rows[-1] - rows[0] >= len(rows):
+        return replace(trace.select(rows), kept=None)
+    some = slice(rows[0], rows[-1] + 1)
+    return replace(
+        trace, process=trace.process[some], seq=trace.seq[some], kind=trace.kind[some], kept=None,
+        columns={name: _slice(column, some) for name, column in trace.columns.items()},
+    )  # fmt: skip
+
+
+def _slice(column: AnyColumn, rows: slice) -> AnyColumn:
+    valid = None if column.valid is None or column.valid[rows].all() else column.valid[rows]
+    if isinstance(column, Column):
+        return Column(column.values[rows], valid, column.texts)
+    offsets, items = column.offsets[rows.start : rows.stop + 1], column.items
+    members: Any = slice(offsets[0], offsets[-1])
+    items = items.take(members) if isinstance(items, Column) else {k: item.take(members) for k, item in items.items()}
+    return ListColumn(offsets - offsets[0], items, valid)
