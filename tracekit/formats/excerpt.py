@@ -22,6 +22,7 @@ class Excerpt:
 
     Attributes
     ----------
+    is_piece: whether the log is read in pieces. Even a last one may be followed by others, after a rotation.
     own: the numbers of the new lines in the text.
     is_start: whether the text has all the earlier lines. is_last: whether the log ends with it.
     memory: plain JSON that is handed from each excerpt to the next.
@@ -33,6 +34,7 @@ class Excerpt:
     """
 
     at: str = ""
+    is_piece: bool = False
     own: range = range(1, sys.maxsize)
     is_start: bool = True
     is_last: bool = True

@@ -202,10 +202,7 @@ class Blanks:
             return np.zeros(len(calls), np.bool_)
         blank = calls & ~columns["key"].present & self.presence["key"].applies
         excerpt, lines = self.guesses.excerpt, self.table.lines
-        if excerpt.is_whole:
-            blank &= blank.sum() * 2 <= calls.sum()
-        else:
-            blank &= excerpt.tally("keyless", lines[blank]) * 2 <= excerpt.tally("calls", lines[calls])
+        blank &= excerpt.tally("keyless", lines[blank]) * 2 <= excerpt.tally("calls", lines[calls])
         reason = f"the call has no key; give it one with `absent` in {self.mapping.title}"
         return self._reject(blank, reason, "key" if "kind" in columns else None)
 

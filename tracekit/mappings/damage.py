@@ -9,6 +9,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
+from tracekit.formats.excerpt import Excerpt
 from tracekit.formats.text import GARBAGE, Rejects
 from tracekit.mappings.rows import Table
 from tracekit.trace.columns import numbers_of
@@ -26,10 +27,11 @@ def are_damaged(lines: pa.Array) -> Bool:
     return numbers_of(pc.match_substring_regex(lines, expression))
 
 
-def without_damaged(table: Table, rejects: Rejects) -> Table:
+def without_damaged(table: Table, rejects: Rejects, excerpt: Excerpt) -> Table:
     """Skips the rows whose lines are damaged."""
     damaged = are_damaged(table.texts)
-    if not damaged.any() or damaged.mean() > 0.5:  # then it is how the log is written
+    is_usual = 2 * excerpt.tally("damaged", table.lines[damaged]) > excerpt.tally("rows", table.lines)
+    if not damaged.any() or is_usual:  # then it is how the log is written
         return table
     rows = np.flatnonzero(damaged)
     rejects.add_many(table.lines[rows].tolist(), DAMAGED, lambda k: table.texts[int(rows[k])].as_py())

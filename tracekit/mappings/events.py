@@ -137,7 +137,7 @@ def _one_after_another(
     small = (overlap > 0) & (overlap <= rounding)
     if not mapping.sequential:
         small &= ~isin(process[1:], process[1:][large])
-    if mapping.sequential is None and not guesses.excerpt.is_whole:
+    if mapping.sequential is None and guesses.excerpt.is_piece:
         _compare_with_earlier(columns["process"], process[1:][small], process[1:][large], guesses.excerpt)
     if mapping.sequential is False or not small.any():
         return {}

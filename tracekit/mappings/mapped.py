@@ -87,7 +87,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
         guesses = Guesses(mapping, partial(read_with, path, data=data), excerpt)
         if rejects.places is not None:
             guesses.excerpt.require_whole("JSON that is not one object per line", "write one object per line")
-        if mapping.layout.kind == "csv" and not guesses.excerpt.is_whole and len(table):
+        if mapping.layout.kind == "csv" and guesses.excerpt.is_piece and len(table):
             headers = np.flatnonzero(rejects.status[: table.lines[0]] == USED) + 1
             guesses.excerpt.keep += headers[:1].tolist()
         if mapping.servers is not None:
@@ -101,7 +101,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
             )  # fmt: skip
         if mapping.drafted:
             require_events(path, mapping, table, plain)
-            table = without_damaged(table, rejects)
+            table = without_damaged(table, rejects, guesses.excerpt)
         if not len(table):
             raise wrong_format(path, mapping.layout.kind, first_line(data), WANTED[mapping.layout.kind])
         return close_account(_apply(path, guesses, table, rejects), table, mapping, rejects)
@@ -370,10 +370,9 @@ class _Reader:
         target, unit = source.target, source.unit or "ns"
         values = as_typed(values, self.table.decimal_comma)
         step = resolution(values, unit) if source.constant is None else 1
-        if not self.excerpt.is_whole:  # A few lines may all have round times.
-            finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.line}:{source.columns}"
-            step = min(step, finest.get(name, step)) if len(values.distinct) else finest.get(name, step)
-            finest |= {name: step} if len(values.distinct) else {}
+        if self.excerpt.is_piece and len(values.distinct):  # A few lines may all have round times.
+            finest, name = self.excerpt.memory.setdefault("resolutions", {}), f"{target}:{source.columns}"
+            step = finest[name] = min(step, finest.get(name, step))
         self.resolutions[target] = max(step, self.resolutions.get(target, 1))
         if target in INSTANTS:
             self.zones |= zones_of(values, unit)
@@ -403,7 +402,7 @@ class _Reader:
         filled[order] = np.where(known, codes[last], codes)
         lines = self.table.lines
         number = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
-        if not self.excerpt.is_whole:
+        if self.excerpt.is_piece:
             origins = lines.copy()
             origins[order[known]] = lines[order[last[known]]]
             self.excerpt.needs.append((lines, origins))
@@ -492,7 +491,7 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
     for target, values in events.columns.items():
         if target != "vclock":
             columns[target] = _column(target, values, typed=reader.table.typed, appends=appends)
-    if "op" in events.columns and not guesses.excerpt.is_whole:
+    if "op" in events.columns and guesses.excerpt.is_piece:
         columns |= _op_names(events.columns["op"], typed=reader.table.typed)
     if "vclock" in events.columns:
         processes, columns["vclock"], conventions = _clocks(events.columns, processes, reader, rows)

@@ -101,7 +101,7 @@ class Timeline:
         if None in self.zones and self.mapping.zone is None:
             self._guess_zone(period)
         self._follow_lines()
-        if not excerpt.is_whole:
+        if excerpt.is_piece:
             excerpt.shifts = self.lines, self.times[0] - written
             excerpt.keep += self.lines[self.lines < excerpt.own.stop][-1:].tolist()
         if self.has_moved:

@@ -230,9 +230,10 @@ def after_last_operation(data: bytes) -> int:
     """Does what `_between_operations` does, but need not wait for the next line if the last one is not indented."""
     end = data.rfind(b"\n") + 1
     last = data[data.rfind(b"\n", 0, max(end - 1, 0)) + 1 : end]
-    return (
-        end if last.startswith((b"{", b"#")) and is_operation(last) and b"#_" not in data else _between_operations(data)
-    )
+    has_discards = b"#" in data and b"#_" in data  # One byte is found fastest.
+    if last.startswith((b"{", b"#")) and is_operation(last) and not has_discards:
+        return end
+    return _between_operations(data)
 
 
 def is_operation(line: bytes) -> bool:

@@ -64,6 +64,8 @@ BATCH = 1 << 11
 """Lines parsed at once. A batch that fits the processor's cache takes half the time."""
 MAX_FIELDS = 1000
 """The maximum number of distinct fields in a file. Further fields are skipped."""
+MIN_BULK = 1 << 16
+"""From this size on, an excerpt of a long log is parsed in bulk, since the kernels have to be loaded only once."""
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
 
 NOT_JSON = "the line is not a JSON object"
@@ -116,6 +118,7 @@ class _Log:
     def __init__(self, path: Path, excerpt: Excerpt) -> None:
         self.path = path
         self.text = Text(path)
+        self.memory = excerpt.memory
         self.rejects = Ledger(path.name, NAME, self.text, excerpt=excerpt)
         self.metadata = Metadata(str(path), self.rejects)
         self.count = 0
@@ -132,7 +135,7 @@ class _Log:
         first = next(pieces)
         dotted = {key.decode() for key in re.findall(rb'"([a-z_]+\.[a-z_]+)":', first.data[:HEAD])}
         guarded = {*FIELD, *(dotted & domain_fields().keys())}
-        split = partial(_split, guarded=guarded, size=self.text.size, declared=self._first_declarations(first))
+        split = partial(_split, guarded=guarded, size=self._size(), declared=self._first_declarations(first))
         for piece, events, converted in parallel_stream(split, chain([first], pieces)):
             if events is None:
                 self._parse_line_by_line(piece, guarded)
@@ -140,12 +143,18 @@ class _Log:
                 self._separate_events(events.others)
                 self._add_in_bulk(events, converted)
         self._classify_bad_line(None)
+        self.memory["bytes"] = self.memory.get("bytes", 0) + self.text.size
         self.rejects.use([*self.metadata.headers, *self.metadata.ends])
+
+    def _size(self) -> int:
+        """Returns the bytes that decide whether to parse in bulk."""
+        earlier: int = self.memory.get("bytes", 0) if self.text.size >= MIN_BULK else 0
+        return max(self.text.size, min(earlier, json_cells.BULK_FROM))
 
     def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
         """Returns the types in the first line, so that pieces can be converted before it is their turn."""
         metadata, line = Metadata(str(self.path), Rejects("")), piece.data[: piece.data.find(b"\n") + 1]
-        row = parse_object(line) if self.text.size >= json_cells.BULK_FROM else None
+        row = parse_object(line) if self._size() >= json_cells.BULK_FROM else None
         if row is not None and is_header(row):
             with suppress(TracekitError):  # It is raised again when the line is read.
                 metadata.begin({"tracekit.columns": row.get("tracekit.columns")}, 1)

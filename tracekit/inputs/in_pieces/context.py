@@ -12,10 +12,11 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 import numpy as np
+import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, unique
-from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
+from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
 from tracekit.trace.schema import FIELD, Kind, Type
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields
@@ -46,12 +47,12 @@ def examples(trace: Trace, processes: int) -> Int64:
 
 def first_and_last(values: NDArray[Any]) -> tuple[Int64, Int64]:
     """Returns the rows in which a value appears for the first time, and those in which it does for the last."""
-    distinct, codes = factorize(values)
-    rows = np.arange(len(values))
-    firsts, lasts = np.full(len(distinct), len(values)), np.zeros(len(distinct), np.int64)
+    encoded = pa.array(values).dictionary_encode()
+    codes, rows, size = numbers_of(encoded.indices).astype(np.intp), np.arange(len(values)), len(encoded.dictionary)
+    firsts, lasts = np.full(size, len(values)), np.zeros(size, np.int64)
     np.minimum.at(firsts, codes, rows)
     np.maximum.at(lasts, codes, rows)
-    return np.sort(firsts), np.sort(lasts)
+    return firsts, np.sort(lasts)
 
 
 def _sorts(trace: Trace) -> Int64:
@@ -70,7 +71,7 @@ def _sorts(trace: Trace) -> Int64:
 def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
     """Returns a row with a value, and one for each sort of value that may change the column's type."""
     present = column.present
-    first = np.flatnonzero(present)[:1]
+    first = np.array([present.argmax()] if present.any() else [], np.int64)
     if is_fixed or not len(first):
         return first
     if isinstance(column, ListColumn):
@@ -79,7 +80,10 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
         return np.append(first, np.searchsorted(column.offsets, places, "right") - 1)
     if column.texts is not None:
         spellings = sum(matching(column.texts, pattern).astype(np.int64) << k for k, pattern in enumerate(SPELLINGS))
-        return first_and_last(np.append(spellings, -1)[column.values])[0]
+        if len(sorts := np.unique(spellings)) == 1:
+            return first
+        of_rows = np.append(spellings, -1).astype(np.int8)[column.values]
+        return np.array([(of_rows == sort).argmax() for sort in sorts], np.int64)
     if column.dtype.kind == "f":
         return np.append(first, np.flatnonzero(present & (column.values != np.floor(column.values)))[:1])
     return first
@@ -88,6 +92,8 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
 def _steps_back(trace: Trace) -> Iterator[Int64]:
     """Yields the first two rows between which the index goes back, and the time. They decide what orders a history."""
     for column in filter(None, map(trace.get, ("index", "time_ns"))):
+        if column.valid is None and (column.values[1:] >= column.values[:-1]).all():
+            continue
         rows = np.flatnonzero(column.present & ~trace.is_kind(Kind.FAULT))
         for step in np.flatnonzero(np.diff(column.values[rows]) < 0)[:1].tolist():
             yield rows[step : step + 2]
@@ -127,7 +133,7 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
     }
     for name, column in trace.columns.items():
         if name not in ("source", "line") and column.present[rows].any():
-            values[name] = "made up" if name in made_up else _plain(_values(column.take(rows)))
+            values[name] = "made up" if name in made_up else _values(column.take(rows))
     if "vclock" in values:
         clocks = (zip(trace.processes, clock or (), strict=False) for clock in values["vclock"])
         values["vclock"] = [sorted(entry for entry in clock if entry[1] != "0") for clock in clocks]
@@ -145,11 +151,10 @@ def _values(column: AnyColumn) -> list[Any]:
             members = [[part for part in zip(items, step, strict=True) if part[1] is not None] for step in steps]
         return [members[offsets[row] : offsets[row + 1]] if has else None for row, has in enumerate(present)]
     values = column.values.tolist()
-    text = column.text if column.texts is not None else None
-    return [(text(value) if text else value) if has else None for value, has in zip(values, present, strict=True)]
-
-
-def _plain(value: Any) -> Any:
-    if isinstance(value, list | tuple):
-        return list(map(_plain, value))
-    return str(int(value)) if type(value) is int or (type(value) is float and value.is_integer()) else value
+    if column.texts is not None:
+        values = column.texts.take(np.maximum(column.values, 0)).to_pylist() if len(column.texts) else values
+    elif column.dtype.kind == "f":
+        values = [str(int(value)) if value.is_integer() else value for value in values]
+    elif column.dtype.kind == "i":
+        values = list(map(str, values))
+    return values if column.valid is None else [v if has else None for v, has in zip(values, present, strict=True)]

@@ -91,9 +91,8 @@ class Mapped(Dialect):
         """Also keeps a line of each shape, with which the lines that are not understood will be compared."""
         trace = read_with(file, self.mapping, block.text if _is_plain(block.text, self.mapping) else None, excerpt)
         lines = event_lines(trace)
-        if not excerpt.is_whole:
-            excerpt.keep += _of_each_shape(block, lines[lines < excerpt.own.stop], excerpt).tolist()
-            excerpt.keep = [line for line in excerpt.keep if self.is_record(block.bytes_of(line))]
+        excerpt.keep += _of_each_shape(block, lines[lines < excerpt.own.stop], excerpt).tolist()
+        excerpt.keep = [line for line in excerpt.keep if self.is_record(block.bytes_of(line))]
         guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(excerpt.missing)]
         ends, earlier = excerpt.memory.get("ends", {}), np.flatnonzero(lines < excerpt.own.start)
         if ends and any(ends.get(name, time) != time for name, time in _last_times(trace, earlier).items()):
@@ -133,8 +132,7 @@ def _is_plain(text: bytes, mapping: MappingFile) -> bool:
 
 def _of_each_shape(block: Block, lines: Int64, excerpt: Excerpt) -> Int64:
     """Returns a line of each shape among the earlier lines and a sample of the new ones."""
-    lines = unique(lines)
-    lines = np.append(lines[lines < excerpt.own.start], sample(lines[lines >= excerpt.own.start]))
+    lines = unique(np.append(lines[lines < excerpt.own.start], sample(lines[lines >= excerpt.own.start])))
     written = slices(block.text, block.starts).view(pa.large_binary()).take(lines - 1).to_pylist()
     shapes = mask(pa.array([text[:MAX_SHAPE].decode("latin-1") for text in written], pa.string()))
     return lines[first_and_last(shapes.codes)[0][:MAX_MODELS]]

@@ -62,7 +62,7 @@ class Stream:
         """Returns the piece for the first `lines` new lines of a block, or None if it must wait for more."""
         first = len(self.context) + 1
         own = range(first, sys.maxsize if is_last else first + lines)
-        excerpt = Excerpt(at, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory)))
+        excerpt = Excerpt(at, True, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory)))
         try:
             reading = self.dialect.read(MemoryPath.of_file(self.path, block.text), block, excerpt)
         except TracekitError as error:
@@ -191,6 +191,8 @@ def _loosely_typed(piece: Trace) -> dict[str, AnyColumn]:
 
 def _select(trace: Trace, rows: Int64) -> Trace:
     """Does what `Trace.select` does and forgets the rows' numbers. Consecutive rows are not copied."""
+    if len(rows) == len(trace):
+        return replace(trace, kept=None)
     if not len(rows) or rows[-1] - rows[0] >= len(rows):
         return replace(trace.select(rows), kept=None)
     some = slice(rows[0], rows[-1] + 1)
