@@ -20,6 +20,7 @@ from tracekit.results import CheckResult, Result, TraceSummary, Verdict
 from tracekit.rules.check import Check
 from tracekit.rules.gaps import Gaps
 from tracekit.trace.guesses import Guess
+from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
@@ -168,9 +169,11 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
         options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S))
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
-    except MemoryError as error:  # the other checks may still fit
+    except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
+        if not is_lack_of_memory(error):
+            raise
         sentence = "it takes more memory than there is" + (f": {error}" if str(error) else "")
-        outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence),))
+        outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
     return replace(outcome, seconds=time.perf_counter() - started)
 
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal, TypedDict, Unpack, cast, get_args, overload
 
 from tracekit import analysis
-from tracekit.base.words import parse_duration
+from tracekit.base.words import parse_duration, parse_size
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution, Options
 from tracekit.history.models.choice import parse_model
@@ -16,6 +17,7 @@ from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
 from tracekit.inputs.settings import Settings as RunSettings
 from tracekit.inputs.values import Source, trace_of
+from tracekit.parts.analyst import Analyst, Resources, check_whole
 from tracekit.results import Result
 
 if TYPE_CHECKING:
@@ -27,7 +29,9 @@ Duration = str | float | timedelta
 Causality = Literal["sessions", "messages", "both"]
 Repeats = Literal["keep", "drop"]
 
-KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="}
+KEYWORDS = {"--check": "checks=", "--expect": "expect=", "--from": "format=", "--model": "model="} | {
+    f"--{name}": f"{name.replace('-', '_')}=" for name in ("max-memory", "engine", "horizon")
+}
 """How errors spell an option of the command line in Python."""
 OPTION_FIELDS = {
     "model": "model",
@@ -62,6 +66,10 @@ class Settings(TypedDict, total=False):
     options: Options | None
     command: str
     progress: analysis.Progress | None
+    max_memory: str | int
+    engine: str
+    scratch: str | os.PathLike[str]
+    horizon: int
 
 
 @overload
@@ -94,6 +102,10 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     options: several of these settings as one `Options` value. Keywords override it.
     command: stored in the result, as the command that produced it.
     progress: called before each check with its name, the number of checks done, and their total.
+    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts
+        (docs/large-runs.md). Default: what the machine allows. The result's `execution` is then one of the parts.
+    engine, scratch, horizon: for such a run, who does the work (``"dask"``), where parts are kept, and how many recent
+        events a window hands on.
 
     Raises
     ------
@@ -104,20 +116,38 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         source = settings.pop("trace")
     keywords = cast(Settings, settings)
     try:
-        execution = execution_of(cast(Source, source), keywords)
-        result = analysis.analyze(
-            execution,
-            check=patterns_of(keywords),
-            expect=keywords.get("expect"),
-            everything=keywords.get("everything", False),
-            command=keywords.get("command", ""),
-            progress=keywords.get("progress"),
-        )
+        result = _analyze(cast(Source, source), keywords)
     except TracekitError as error:
         error.at = KEYWORDS.get(error.at or "", error.at)
         raise
     # A new execution keeps the events alive, but not everything that the checks derived from them.
-    return replace(result, execution=Execution(execution.trace, execution.options))
+    kept = result.require_execution()
+    return replace(result, command=keywords.get("command", ""), execution=Execution(kept.trace, kept.options))
+
+
+def _analyze(source: Source | Execution, keywords: Settings) -> Result:
+    settings, progress = settings_of(keywords), keywords.get("progress")
+    if isinstance(source, Execution):
+        return check_whole(execution_of(source, keywords), settings, progress)
+    with Analyst(_resources(keywords), for_report=True, progress=progress or Analyst.progress) as analyst:
+        trace = trace_of(source, settings, analyst.read)
+        return analyst.check(trace, settings, _options(Options(), settings, keywords), progress)
+
+
+def _resources(keywords: Settings) -> Resources:
+    memory, scratch = keywords.get("max_memory"), keywords.get("scratch")
+    try:
+        memory = parse_size(memory) if isinstance(memory, str) else memory
+    except ValueError as error:
+        raise TracekitError("TK320", str(error), at="max_memory=") from None
+    return Resources(
+        memory, keywords.get("engine"), None if scratch is None else os.fspath(scratch), keywords.get("horizon")
+    )
+
+
+def _options(base: Options, settings: RunSettings, keywords: Settings) -> Options:
+    given = {field: getattr(settings.options, field) for name, field in OPTION_FIELDS.items() if name in keywords}
+    return replace(keywords.get("options") or base, **given)
 
 
 def result_of(source: Result | Source | Execution, keywords: Settings) -> Result:
@@ -132,9 +162,7 @@ def result_of(source: Result | Source | Execution, keywords: Settings) -> Result
 def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
     """The run as the keywords describe it, not yet checked. Raises as `analyze` does."""
     settings = settings_of(keywords)
-    base = keywords.get("options") or (source.options if isinstance(source, Execution) else Options())
-    given = {field: getattr(settings.options, field) for name, field in OPTION_FIELDS.items() if name in keywords}
-    options = replace(base, **given)
+    options = _options(source.options if isinstance(source, Execution) else Options(), settings, keywords)
     if not isinstance(source, Execution):
         return Execution(trace_of(source, settings), options)
     if options == source.options and not (settings.complete or settings.repeats) and settings.settle is None:

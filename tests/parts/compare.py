@@ -14,8 +14,8 @@ from tracekit import analysis
 from tracekit.execution import Execution
 from tracekit.inputs.reading import read_traces
 from tracekit.inputs.settings import Settings
-from tracekit.parts.analysis import Workplace, analyze_in_parts
-from tracekit.parts.engines import Local
+from tracekit.parts.analysis import analyze_in_parts
+from tracekit.parts.engines import Local, Workplace
 from tracekit.parts.large_run import LargeRun
 from tracekit.parts.schedule import Sizes
 from tracekit.parts.scratch import scratch_folder
@@ -36,8 +36,8 @@ def in_parts(trace, rows, horizon=5000, memory=1 << 34, **settings):
     """Analyses a trace in parts and pieces of about this many rows. No check that has a cut may run whole."""
     log = log_in_memory(trace, rows)
     with scratch_folder(None) as scratch:
-        place = Workplace(Local(memory), scratch)
-        return analyze_in_parts(LargeRun.of(log.sample, [log]), Settings(**settings), Sizes(rows, horizon, rows), place)
+        place, given = Workplace(Local(memory), scratch), Settings(**settings)
+        return analyze_in_parts(LargeRun.of(log.sample, [log]), given, given.options, Sizes(rows, horizon, rows), place)
 
 
 def random_rows(trace, seed, parts=(2, 6)):

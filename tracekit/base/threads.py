@@ -25,7 +25,10 @@ class Task(Generic[R]):
     def __init__(self, call: Callable[[], R]) -> None:
         self._error: BaseException | None = None
         self._thread = threading.Thread(target=self._run, args=(call,), daemon=True)
-        self._thread.start()
+        try:
+            self._thread.start()
+        except RuntimeError:  # There is no memory for its stack.
+            self._run(call)
 
     def _run(self, call: Callable[[], R]) -> None:
         try:

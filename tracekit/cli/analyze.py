@@ -17,11 +17,14 @@ from click.core import ParameterSource
 from tracekit.base.words import clean, count
 from tracekit.cli.completion import checks, consistency, formats, models, offer
 from tracekit.cli.text import (
+    Bytes,
     Seconds,
     avoid_pandas_import,
     colour_option,
     read_with_progress,
+    stages,
     status,
+    stop_on_termination,
     style,
     width,
     writable,
@@ -31,10 +34,7 @@ from tracekit.errors import TracekitError
 if TYPE_CHECKING:
     from tracekit.ci.baseline import Baseline
     from tracekit.ci.outcome import Outcome
-    from tracekit.execution import Execution
     from tracekit.inputs.config import Config
-    from tracekit.results import Result
-    from tracekit.trace.trace import Trace
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
 LOGS = ("text", "github")
@@ -145,6 +145,21 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     help="Whether equal lines are separate events, or one line that was shipped twice.",
 )
 @click.option("--settle", type=Seconds(), help="How long the run was left idle at its end: 5s.")
+@click.option(
+    "--max-memory",
+    type=Bytes(),
+    help="Check a run that needs more than this in parts: 2GB. Default: what the machine allows, less a margin.",
+)
+@click.option(
+    "--engine", metavar="NAME", help="Share the work: dask, dask:WORKERS, or dask:tcp://HOST:PORT. Default: local."
+)
+@click.option("--scratch", metavar="DIR", help="Where parts are kept for a while: a folder, or s3://BUCKET/FOLDER.")
+@click.option(
+    "--horizon",
+    type=int,
+    metavar="EVENTS",
+    help="How many recent events one window hands on to the next. Default: 5000.",
+)
 @click.option("--baseline", type=click.Path(dir_okay=False), help="Accept the known violations in this file.")
 @click.option("--update-baseline", is_flag=True, help="Add all violations to the baseline; remove those that are gone.")
 @click.option(
@@ -162,6 +177,10 @@ def command(
     report_size: float,
     assets: str | None,
     outputs: tuple[str, ...],
+    max_memory: int | None,
+    engine: str | None,
+    scratch: str | None,
+    horizon: int | None,
     baseline: str | None,
     update_baseline: bool,
     config_file: str | None,
@@ -171,14 +190,16 @@ def command(
 ) -> int:
     """Check recorded executions and show the events that decide.
 
-    TRACE is a file, a folder, an archive, a glob, or - for standard input. For a named file of no known format
-    (tracekit list formats), a mapping is drafted. Which checks are required: those that --check names; else those that
-    the trace claims; else the defaults. The others are measured and shown.
+    TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. For a named file of no
+    known format (tracekit list formats), a mapping is drafted. Which checks are required: those that --check names;
+    else those that the trace claims; else the defaults. The others are measured and shown.
     """  # fmt: skip
     from tracekit.ci.log import describe_run, summarize
     from tracekit.ci.outcome import CheckedRun, Outcome
     from tracekit.inputs.paths import find_files
-    from tracekit.inputs.runs import read_runs, unjoined_logs
+    from tracekit.inputs.runs import unjoined_logs
+    from tracekit.parts.analyst import Analyst, Resources
+    from tracekit.trace.memory import limited_to
 
     shown, files = _destinations(outputs)
     config = _config(config_file, no_config, settings)
@@ -186,7 +207,13 @@ def command(
     sources = find_files(traces)
     _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
     avoid_pandas_import()
-    inputs = read_runs(sources, config, read_with_progress)
+    resources, context = Resources(max_memory, engine, scratch, horizon), click.get_current_context()
+    context.with_resource(stop_on_termination())
+    advance = context.with_resource(stages())
+    analyst = context.with_resource(Analyst(resources, advance, for_report=bool(report)))
+    context.with_resource(limited_to(resources.memory))
+    inputs = analyst.read(sources, config, read_with_progress)
+    advance("", 0, 0)
     runs = inputs.runs
     unmatched = config.unmatched(list(sources.paths))
     for note in (*inputs.notes, *(f"note: {note}" for note in unmatched)):
@@ -196,17 +223,16 @@ def command(
     for error in inputs.errors.values():
         _warn(str(error))
     checked, pages, among = [], [], len(runs) + len(inputs.errors)
-    for trace, paths in runs.items():
-        try:
-            result, execution = _check_run(trace, paths, config)
-        except TracekitError as error:  # the other runs still get their verdicts
-            inputs.errors[paths[0]] = error
-            _warn(str(error))
+    for paths, result in analyst.check_all(runs, config, shlex.join(["tracekit", *sys.argv[1:]]), advance):
+        advance("", 0, 0)
+        if isinstance(result, TracekitError):  # the other runs still get their verdicts
+            inputs.errors[paths[0]] = result
+            _warn(str(result))
             continue
-        result = replace(result, notes=(*result.notes, *unmatched))
-        run = CheckedRun(result, paths)
+        execution, result = result.execution, replace(result, notes=(*result.notes, *unmatched), execution=None)
+        run = CheckedRun(result, tuple(paths))
         checked.append(known.apply(run, widen=update_baseline) if known else run)
-        pages += [(result, execution)] if report else []
+        pages += [(result, execution)] if report and execution else []
         _log(describe_run(checked[-1], among, style, verbose, width()), shown)
     unwritten: list[TracekitError] = []
     if known and update_baseline:
@@ -303,24 +329,6 @@ def _validate_outputs(
             raise TracekitError("TK305", "the report would overwrite what is read", at=option, found=file, help=hint)
         if any(same_file(file, other) for _, other in writes[:k]):
             raise TracekitError("TK345", "two outputs have the same file", at=option, found=file, help=hint)
-
-
-def _check_run(trace: Trace, paths: Sequence[str], config: Config) -> tuple[Result, Execution]:
-    from tracekit.analysis import analyze
-    from tracekit.execution import Execution
-
-    settings = config.settings(*paths)
-    execution = Execution(trace, settings.options)
-    with status(f"checking {Path(trace.path or 'the run').name}") as say:
-        result = analyze(
-            execution,
-            check=settings.check,
-            expect=settings.expect,
-            everything=settings.all,
-            command=shlex.join(["tracekit", *sys.argv[1:]]),
-            progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})"),
-        )
-    return replace(result, rests_on=(*result.rests_on, *config.describe(*paths))), execution
 
 
 def _log(text: str, shown: str) -> None:

@@ -15,6 +15,7 @@ import click
 
 import tracekit.cli
 from tracekit.errors import TracekitError, nearest
+from tracekit.trace.memory import is_lack_of_memory, save_address_space, too_large
 from tracekit.version import TOOL
 
 EXIT_USAGE, EXIT_INTERNAL, EXIT_BROKEN_PIPE = 2, 101, 141
@@ -98,6 +99,7 @@ def tracekit_command() -> None:
 def main(arguments: Sequence[str] | None = None) -> None:
     """The entry point: runs a command, and turns every error into a message and an exit code."""
     try:
+        save_address_space()
         colours = False if os.environ.get("NO_COLOR") else None  # None: only on a terminal
         code = tracekit_command.main(args=arguments, prog_name="tracekit", standalone_mode=False, color=colours)
         sys.exit(code if isinstance(code, int) else 0)
@@ -108,11 +110,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
         sys.exit(EXIT_USAGE)
     except (click.exceptions.Abort, KeyboardInterrupt):
         _fail("interrupted: nothing was decided", 130)
-    except MemoryError:
-        from tracekit.trace.memory import too_large
-
-        _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
     except Exception as error:
+        if is_lack_of_memory(error):
+            _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
         if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
             from tracekit.trace.output import unwritable
 

@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from tracekit.base.words import clean, parse_duration
+from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
@@ -22,6 +25,8 @@ if TYPE_CHECKING:
 COLOURS = {"violated": "red", "unknown": "yellow", "holds": "green"}
 PROGRESS_DELAY_S = 1.0
 """Seconds before progress is shown."""
+PROGRESS_LINE_S = 20.0
+"""Seconds between two lines of progress in a log."""
 
 
 def style(text: str, role: str) -> str:
@@ -47,6 +52,18 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]  # older releases of c
             self.fail(str(error), param, ctx)
 
 
+class Bytes(click.ParamType):  # type: ignore[type-arg]
+    """An amount of memory: ``2GB``, ``500MB``."""
+
+    name = "size"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
+        try:
+            return value if isinstance(value, int) else parse_size(value)
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
+
+
 def width() -> int:
     """The width of the terminal, within reason, or 100 if the output is not one."""
     return min(max(shutil.get_terminal_size((100, 0)).columns, 60), 200)
@@ -68,31 +85,72 @@ colour_option = click.option(
 
 @contextmanager
 def progress(what: str) -> Iterator[Callable[[int, int], None]]:
-    """Shows a bar on stderr, if that is a terminal, once work has taken a second. Yields ``advance(done, total)``."""
-    if not sys.stderr.isatty():
-        yield lambda done, total: None
-        return
-    started = time.monotonic()
-    bar = None
+    """Shows the progress of one stage, as `stages` does. Yields ``advance(done, total)``."""
+    with stages(PROGRESS_DELAY_S) as advance:
+        yield partial(advance, what)
 
-    def advance(done: int, total: int) -> None:
-        nonlocal bar
-        if bar is None and time.monotonic() - started < PROGRESS_DELAY_S:
-            return
-        if bar is None:
-            from rich.console import Console
-            from rich.progress import Progress
 
-            bar = Progress(console=Console(stderr=True), transient=True)
-            bar.add_task(what, total=total)
-            bar.start()
-        bar.update(bar.task_ids[0], completed=done, total=total)
+@contextmanager
+def stages(delay_s: float = 0.0) -> Iterator[Callable[[str, int, int], None]]:
+    """Shows on stderr how far long work has come. Yields ``advance(what, done, total)``; an empty name clears it.
 
+    A terminal gets a bar, after a delay. A log gets a line now and then.
+    """
+    display = _Bar(delay_s) if sys.stderr.isatty() else _Lines()
     try:
-        yield advance
+        yield display.advance
     finally:
-        if bar is not None:
-            bar.stop()
+        display.advance("", 0, 0)
+
+
+class _Bar:
+    def __init__(self, delay_s: float) -> None:
+        self.shown_from, self.done = time.monotonic() + delay_s, 0
+        self.bar: Any = None
+
+    def advance(self, what: str, done: int, total: int) -> None:
+        if self.bar is not None and (not what or done < self.done):  # The time left is estimated for each stage.
+            self.bar.stop()
+            self.bar = None
+        if not what or time.monotonic() < self.shown_from:
+            return
+        if self.bar is None:
+            from rich.console import Console
+            from rich.progress import Progress, SpinnerColumn
+
+            self.bar = Progress(
+                SpinnerColumn(), *Progress.get_default_columns(), console=Console(stderr=True), transient=True
+            )
+            self.bar.add_task("", total=total, completed=done)
+            self.bar.start()
+        self.done = done
+        self.bar.update(self.bar.task_ids[0], description=clean(what).replace("[", r"\["), completed=done, total=total)
+
+
+class _Lines:
+    def __init__(self) -> None:
+        self.started = self.printed = time.monotonic()
+
+    def advance(self, what: str, done: int, total: int) -> None:
+        now = time.monotonic()
+        if not done:
+            self.started = now
+        elif done < total and now - self.printed >= PROGRESS_LINE_S:
+            self.printed, left = now, (now - self.started) * (total - done) / done
+            click.echo(clean(f"{what}: {done / total:.0%}, about {left:,.0f} s left"), err=True)
+
+
+@contextmanager
+def stop_on_termination() -> Iterator[None]:
+    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict is printed."""
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, before)
 
 
 @contextmanager

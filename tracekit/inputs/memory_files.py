@@ -10,11 +10,10 @@ import io
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from fnmatch import fnmatchcase
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 import numpy as np
 
@@ -23,12 +22,8 @@ from tracekit.base.immutable import immutable
 from tracekit.formats.text import coded
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.storage import SystemPath, glob_below
 from tracekit.trace.trace import SetAsides, Trace
-
-if TYPE_CHECKING:
-    _SystemPath = Path
-else:
-    _SystemPath = type(Path())  # Path itself can be subclassed only from Python 3.12 on
 
 Tree = Mapping[str, bytes | Sequence[str]]
 """By absolute path, the contents of each file and the names in each folder."""
@@ -57,7 +52,7 @@ class Origin:
     is_unwrapped: bool = False
 
 
-class MemoryPath(_SystemPath):
+class MemoryPath(SystemPath):
     """A path into a tree of files in memory, which hides whatever the disk has in its place."""
 
     tree: Tree = MappingProxyType({})
@@ -82,6 +77,10 @@ class MemoryPath(_SystemPath):
         folder = cls(path)
         folder.tree = {_absolute(Path(path, *parts)): entry for parts, entry in entries.items()}
         return folder
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Lets the contents travel with the path."""
+        return type(self), self.parts, {"tree": dict(self.tree), "origin": self.origin}
 
     def _entry(self) -> bytes | Sequence[str] | None:
         return self.tree.get(_absolute(self))
@@ -129,10 +128,7 @@ class MemoryPath(_SystemPath):
 
     def glob(self, pattern: str, **options: Any) -> Iterator[Self]:  # type: ignore[override]
         """Yields the paths below that match a pattern without ``**``."""
-        first, _, rest = pattern.partition("/")
-        for path in self.iterdir() if self.is_dir() else ():
-            if fnmatchcase(path.name, first):
-                yield from path.glob(rest) if rest else [path]
+        return glob_below(self, pattern)
 
     def open(self, mode: str = "r", *args: Any, **options: Any) -> Any:
         """Opens a file for reading."""

@@ -17,6 +17,7 @@ from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.reading import STORED
 from tracekit.inputs.tables import parts_of
 from tracekit.registry import formats
+from tracekit.trace.storage import S3, as_path
 
 NEVER_RECORDINGS = {".html", ".md", ".png", ".py", ".pyc", ".sarif", ".sh", ".svg", ".toml", ".xml", ".yaml", ".yml"}
 OWN_OUTPUT = re.compile(
@@ -78,15 +79,22 @@ def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[s
     """
     named = [argument]
     if glob.escape(argument) != argument and not os.path.lexists(argument):
-        named = sorted(glob.glob(argument, recursive=True))  # noqa: PTH207 (Path.glob takes no absolute pattern)
+        named = sorted(_glob(argument))
         if not named:
             hint = "check that the step which records has run, and in this folder"
             raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
     for name in named:
-        for path in _open(Path(name), errors):
+        for path in _open(as_path(name), errors):
             inside = list(_walk(path, set(), errors)) if path.is_dir() else []
             is_all = isinstance(path, MemoryPath) and len(inside) == 1  # an archive of one file is that file
             yield from [(str(file), file, is_all or file == path) for file in inside] or [(name, path, True)]
+
+
+def _glob(pattern: str) -> list[str]:
+    if not pattern.startswith(S3):
+        return glob.glob(pattern, recursive=True)  # noqa: PTH207 (Path.glob takes no absolute pattern)
+    folder = re.split(r"[*?[]", pattern)[0].rpartition("/")[0]
+    return [str(path) for path in as_path(folder).glob(pattern[len(folder) + 1 :])]
 
 
 def _open(path: Path, errors: dict[str, TracekitError]) -> list[Path]:

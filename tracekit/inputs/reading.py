@@ -30,6 +30,7 @@ from tracekit.inputs.wrappers import is_wrapped
 from tracekit.registry import formats
 from tracekit.trace.parquet import MAGIC, Progress, read_parquet, read_table
 from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.storage import as_path
 from tracekit.trace.trace import Trace
 
 Reader = Callable[[Path, Sequence[str]], list[Trace]]
@@ -84,7 +85,7 @@ def read_traces(
 
 def existing(path: str | os.PathLike[str]) -> Path:
     """Returns a file, a folder or a sample, `opened`. Raises TracekitError TK101 if there is none with this name."""
-    file = opened(path if isinstance(path, Path) else Path(path))
+    file = opened(as_path(path))
     if file.exists():
         return file
     if sample := find_sample(str(file)):

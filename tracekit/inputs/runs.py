@@ -107,6 +107,7 @@ def read_run(
     note: Callable[[str], None],
     read: Reader = read_traces,
     output: str | None = None,
+    gather: Callable[..., Inputs] = read_runs,
 ) -> Trace:
     """`read_runs` for callers that take exactly one run.
 
@@ -114,6 +115,7 @@ def read_run(
 
     note: receives each of `Inputs.notes`.
     output: a file that the caller is going to write.
+    gather: takes the place of `read_runs`.
 
     Raises
     ------
@@ -125,7 +127,7 @@ def read_run(
     if output and any(same_file(source, output) for source in (*files.on_disk, *settings.from_)):
         raise TracekitError("TK305", "the output would overwrite what is read", at=output, help="write to another file")
     config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
-    inputs = read_runs(files, config, read, loaded=loaded, merge_spans=True)
+    inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
     for line in inputs.notes:
         note(line)
     if inputs.errors:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -23,7 +23,7 @@ from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.near_traces import is_better, needs_draft
 from tracekit.inputs.reading import read_traces
 from tracekit.inputs.recognition import INFER, NATIVE
-from tracekit.inputs.runs import read_run
+from tracekit.inputs.runs import Inputs, read_run, read_runs
 from tracekit.inputs.settings import Settings
 from tracekit.results import Result
 from tracekit.trace.arrow_types import as_column, schema_spelling
@@ -46,14 +46,14 @@ PathLike = str | os.PathLike[str]
 Source = Trace | PathLike | Table | Iterable[PathLike | Trace] | Iterable[Sequence[Any] | Mapping[str, Any]]
 
 
-def trace_of(source: Source, settings: Settings) -> Trace:
+def trace_of(source: Source, settings: Settings, gather: Callable[..., Inputs] = read_runs) -> Trace:
     """The run in a source, with what the settings declare about it. Several paths or traces are the logs of one run.
 
     Raises
     ------
     TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation that cannot be read.
     """
-    return read_run(_logs_of(source, settings), settings, _warn)
+    return read_run(_logs_of(source, settings), settings, _warn, gather=gather)
 
 
 def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:

@@ -14,12 +14,17 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, TypeVar
 
+import numpy as np
+
 COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
 LATER_LOAD_SPEEDUP = 100
 """Each later kernel loads this many times faster."""
 MANY_TASKS = 10
 """Smaller tasks, such as one for each key, are compiled once they add up to this many times `COMPILE_FROM`."""
+
+LLVM_BYTES = 64 << 20
+"""What loading LLVM, or compiling a kernel, may allocate."""
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -65,6 +70,8 @@ class Kernels:
         return partial(self._call, member) if pays else member
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
+        if not _loaded:
+            _require_memory(LLVM_BYTES)
         from tracekit.kernels.compiled.machine_code import MachineCode, cache_name, compile_kernel, signature
 
         types = signature(arguments)
@@ -74,6 +81,7 @@ class Kernels:
                 path = folder and folder / cache_name(function, types)
                 code = _read(path)
                 if not code and self._work >= COMPILE_FROM:
+                    _require_memory(LLVM_BYTES)
                     code = compile_kernel(function, types)
                     _write(path, code)
                 if code:
@@ -82,6 +90,11 @@ class Kernels:
                 else:
                     _cache_misses.add(function)
         return _loaded.get((function, types), function)(*arguments)
+
+
+def _require_memory(size: int) -> None:
+    """Raises MemoryError unless this much can be allocated. LLVM would end the process instead."""
+    np.empty(size, np.uint8)
 
 
 def _read(path: Path | None) -> bytes | None:

@@ -7,46 +7,34 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from tracekit.analysis import conclude, describe_unchecked
-from tracekit.base.immutable import immutable
 from tracekit.base.statements import Why
 from tracekit.base.threads import Task
 from tracekit.consistency import ladder
-from tracekit.execution import Execution
+from tracekit.execution import Execution, Options
 from tracekit.inputs.settings import Settings
 from tracekit.parts.census import NO_OVERLAP
 from tracekit.parts.clocks import clocks_may_differ
-from tracekit.parts.engines import Engine
+from tracekit.parts.engines import Workplace
 from tracekit.parts.judging import Job
 from tracekit.parts.large_run import LargeRun
-from tracekit.parts.schedule import Progress, Schedule, Sizes
-from tracekit.parts.scratch import Scratch
+from tracekit.parts.schedule import Schedule, Sizes
 from tracekit.request import Request
 from tracekit.results import Result
 
 
-@immutable
-class Workplace:
-    """Where and how the work on large runs is done. for_report: keep a part to draw."""
-
-    engine: Engine
-    scratch: Scratch
-    progress: Progress = lambda what, done, total: None
-    for_report: bool = False
-
-
-def analyze_in_parts(run: LargeRun, settings: Settings, sizes: Sizes, place: Workplace) -> Result:
+def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes: Sizes, place: Workplace) -> Result:
     """Checks a large run. With `Workplace.for_report`, the result's execution is the part with the first violation.
 
     Raises like `tracekit.analysis.analyze`, and TracekitError TK109 if scratch files cannot be written.
     """
-    started, options = time.perf_counter(), settings.options
+    started = time.perf_counter()
     digest = Task(lambda: run.outline.sample.digest)
     sample = Execution(replace(run.outline.sample, outline=run.outline), options)
     request = Request.of(settings.check, settings.expect, settings.all, sample)
     applicable = request.applicable(sample)
     chosen, required = request.choose(applicable, sample)
     job = Job(run.outline, options, frozenset(required), request.asked, settings.all, place.scratch, place.for_report)
-    schedule = Schedule(run, job, place.scratch, place.engine, sizes, place.progress, _comparable(run, sample))
+    schedule = Schedule(run, job, place, sizes, _comparable(run, sample))
     if clocks_may_differ(schedule, sample):
         schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))
     schedule.work(list(chosen), sample)
@@ -83,7 +71,7 @@ def _with_part_to_draw(result: Result, schedule: Schedule) -> Result:
     ]
     if blocks:
         part, which = (
-            schedule.scratch.read(blocks[:1], outline.sample),
+            schedule.place.scratch.read(blocks[:1], outline.sample),
             "the part of the run that has the first violation",
         )
     else:

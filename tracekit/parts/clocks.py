@@ -41,8 +41,10 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     if "message" not in trace:  # Only all events together show which ones vector clocks or channels link.
         return "vclock" in trace or bool(trace.run.channels)
     deal, parts = schedule.deal(BY_MESSAGE)
-    early = any(list(schedule.tasks("comparing clocks", _arrives_early, [(blocks, schedule.job) for blocks in parts])))
-    schedule.scratch.remove(deal.blocks)
+    early = any(
+        list(schedule.place.tasks("comparing clocks", _arrives_early, [(blocks, schedule.job) for blocks in parts]))
+    )
+    schedule.place.scratch.remove(deal.blocks)
     return early
 
 

@@ -110,6 +110,7 @@ class Window:
     recent: the last rows, as many as the horizon says.
     forgot: whether earlier windows have dropped rows.
     final: whether the run ends here.
+    spare: the rows that earlier windows handed on as `Carry.spare`.
     """
 
     execution: Execution
@@ -117,6 +118,7 @@ class Window:
     recent: Bool
     forgot: bool
     final: bool
+    spare: Bool
 
 
 @immutable
@@ -141,9 +143,16 @@ class Carry:
 
 @immutable
 class InTime(Cut):
-    """A cut into windows that follow each other. carry: says what each one hands on to the next."""
+    """A cut into windows that follow each other.
+
+    Attributes
+    ----------
+    carry: says what each one hands on to the next.
+    keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among them counts.
+    """
 
     carry: Callable[[Window], Carry] = field(kw_only=True)
+    keeps_whole_run: bool = field(default=False, kw_only=True)
 
 
 def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:

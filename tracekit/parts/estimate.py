@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection
+from pathlib import Path
 
 import numpy as np
 
 from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
+from tracekit.errors import TracekitError
+from tracekit.formats.compression import compression_of
 from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.trace import Trace
 
 PER_EVENT = 150
@@ -15,6 +21,9 @@ PER_EVENT = 150
 PER_VALUE, PER_CLOCK_ENTRY, PER_STEP = 14, 6, 220
 """The bytes for a value, for an entry of a vector clock, and for a step of a transaction."""
 PER_ABSENT_VALUE = 2
+COMPRESSION, TEXT_EXTRA = 15, 5
+"""How many times larger than its file a compressed text may be, and how many times its size reading it may take."""
+TINY = 2000
 
 
 def analysis_bytes(sample: Trace, weights: Int64 | None = None, columns: Collection[str] | None = None) -> int:
@@ -34,3 +43,46 @@ def _column_bytes(column: AnyColumn, weights: Int64) -> float:
     if not isinstance(column.items, Column):
         return own + PER_STEP * members
     return own + (PER_CLOCK_ENTRY if column.items.dtype == np.int32 else PER_VALUE) * members
+
+
+@immutable
+class FileBytes:
+    """The memory for a file's trace, and what reading or checking it takes in addition. rows: 0 if not known."""
+
+    loaded: int
+    extra: int
+    rows: int = 0
+
+
+def file_bytes(file: Path, room: int) -> FileBytes:
+    """Estimates the memory for a file or folder without reading it. It is 0 if reading will report an error.
+
+    room: a Parquet file that is tiny in comparison is not even opened.
+    """
+    try:
+        if file.is_dir():
+            each = [file_bytes(entry, room // TINY) for entry in file.iterdir() if not entry.is_symlink()]
+            loaded, extra, rows = (sum(vars(one)[name] for one in each) for name in ("loaded", "extra", "rows"))
+            return FileBytes(loaded, extra, rows)
+        with file.open("rb") as stream:
+            start, length = stream.read(10), stream.seek(0, os.SEEK_END)
+        if start.startswith(MAGIC) and length * TINY >= room:
+            return _table_bytes(file)
+    except (OSError, TracekitError):
+        return FileBytes(0, 0)
+    length *= COMPRESSION if start.startswith(MAGIC) or compression_of(start) else 1
+    return FileBytes(length, TEXT_EXTRA * length)
+
+
+def _table_bytes(file: Path) -> FileBytes:
+    with open_parquet(file, dictionaries=False) as opened:
+        meta = opened.metadata
+    values = 0.0
+    for group in map(meta.row_group, range(meta.num_row_groups)):
+        for chunk in map(group.column, range(meta.num_columns)):
+            name, stats = chunk.path_in_schema.partition(".list.")[0], chunk.statistics
+            present = chunk.num_values - (stats.null_count if stats is not None and stats.has_null_count else 0)
+            values += {"vclock": PER_CLOCK_ENTRY, "txn": PER_STEP / 3}.get(name, PER_VALUE) * present
+            values += 3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0
+    total = meta.num_rows * (PER_EVENT + PER_ABSENT_VALUE * meta.num_columns) + round(values)
+    return FileBytes(total // 3, total - total // 3, meta.num_rows)

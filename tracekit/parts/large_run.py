@@ -11,6 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
+from tracekit.errors import TracekitError
 from tracekit.order.program import ProgramOrder
 from tracekit.parts.census import Census, by_row, largest, untriable
 from tracekit.parts.rows import LOST, conform, with_columns, without_columns
@@ -48,6 +49,9 @@ class Source:
         stretch, names = self.stretch, [name for name in outline.sample.columns if name in columns]
         for number, piece in enumerate(stretch.split.pieces(None if stretch.has_repeats else names)):
             assert piece.kept is not None, "splits number their rows"
+            if number >= len(stretch.censuses) or len(piece) != stretch.censuses[number].events.sum():
+                at, hint = piece.path or outline.sample.path, "analyze a copy of it, or use --follow"
+                raise TracekitError("TK101", "the file changed while it was read", at=at, help=hint)
             processes = stretch.censuses[number].processes
             piece = replace(piece, kept=piece.kept + self.first_row) if self.first_row else piece
             if stretch.offsets is not None:

@@ -33,7 +33,7 @@ class Merged:
     sums: the parts' results added up, before `result` draws the conclusions.
     moments: when each of the listed violations happened, by the run's best clock.
     held: whether the check holds in some part.
-    assumed: for each code of an assumption, what the parts that hold have assumed, as far as they must agree.
+    assumed: for each code of an assumption, what the parts have assumed, as far as they must agree.
     skipped: whether some part left out this optional check as too much work.
     parts: how many parts were judged.
     shown: the part with the first violation, if it was stored for a report.
@@ -51,7 +51,8 @@ class Merged:
     def of(cls, result: CheckResult, moments: list[int], agree: Collection[Assumed]) -> Merged:
         """The findings of one part."""
         held = result.verdict is Verdict.HOLDS
-        assumed = {str(code): [tuple(s for s in result.rests_on if code_of(s) == code)] for code in agree if held}
+        by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code) for code in agree}
+        assumed = {code: [statements] for code, statements in by_code.items() if held or statements}
         return cls(result, moments, held, assumed, parts=1)
 
     def add(self, other: Merged, listed_at_most: int) -> list[Violation]:

@@ -6,10 +6,9 @@ so do all cuts in time.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from math import ceil
-from typing import Any, TypeVar
 
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why, has_code
@@ -19,20 +18,16 @@ from tracekit.execution import Execution
 from tracekit.parts.cut import LATER, ByColumn, Cut, InTime
 from tracekit.parts.cuts import cuts_of
 from tracekit.parts.dealing import Deal, deal_later, deal_source, judge_blocks, pack_buckets, rows_in
-from tracekit.parts.engines import Engine
+from tracekit.parts.engines import Progress, Workplace
 from tracekit.parts.estimate import analysis_bytes
 from tracekit.parts.judging import Findings, Job, add_findings
 from tracekit.parts.large_run import LargeRun
 from tracekit.parts.merging import Merged
 from tracekit.parts.ordering import consistent_pieces, in_time
 from tracekit.parts.scratch import Block, Scratch
-from tracekit.parts.windows import HORIZON, Windows
+from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Cutting, Verdict
 from tracekit.trace.memory import BASE
-
-R = TypeVar("R")
-Progress = Callable[[str, int, int], None]
-"""Is told what is being done, how many of its steps are done, and their total."""
 
 PART_ROWS = 1 << 20
 """Larger parts are no faster."""
@@ -48,12 +43,12 @@ class Sizes:
     Attributes
     ----------
     piece: what is read at once, and the new events of a window.
-    horizon: see `HORIZON`.
+    horizon: how many recent events a window can hand on, whether they are known to matter or not.
     part: cut into parts of about this size even where one would do. With 0, memory decides.
     """
 
     piece: int
-    horizon: int = HORIZON
+    horizon: int
     part: int = 0
 
 
@@ -72,10 +67,8 @@ class Schedule:
 
     run: LargeRun
     job: Job
-    scratch: Scratch
-    engine: Engine
+    place: Workplace
     sizes: Sizes
-    progress: Progress
     models: frozenset[str]
     results: dict[str, CheckResult] = field(default_factory=dict)
     skipped: dict[str, Why] = field(default_factory=dict)
@@ -110,10 +103,10 @@ class Schedule:
         whole, divided = next(cut for cut in cuts if type(cut) is Cut), [cut for cut in cuts if type(cut) is not Cut]
         if self.sizes.part:
             return divided or [whole]
-        if (needed := self._bytes(whole)) <= self.engine.memory:
-            return [*(cut for cut in divided if self.engine.workers and isinstance(cut, ByColumn)), whole]
+        if (needed := self._bytes(whole)) <= self.place.engine.memory:
+            return [*(cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)), whole]
         if not any(cut.proves for cut in divided):
-            self._note(name, _too_large("it cannot be cut into parts, and", needed, self.engine.memory))
+            self._note(name, _too_large("it cannot be cut into parts, and", needed, self.place.engine.memory))
         return divided
 
     def _undecided(self, untried: Mapping[str, list[Cut]]) -> dict[str, list[Cut]]:
@@ -145,28 +138,23 @@ class Schedule:
 
     def _capacity(self, cut: Cut) -> int:
         """How many of a cut's rows fit in a task."""
-        return int(self.engine.memory / max(1.0, self._row_bytes(cut)))
+        return int(self.place.engine.memory / max(1.0, self._row_bytes(cut)))
 
     # Working
-
-    def tasks(self, what: str, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
-        """Has the engine do some tasks, and reports the progress."""
-        self.progress(what, 0, len(tasks))
-        for done, result in enumerate(self.engine.starmap(function, tasks), 1):
-            self.progress(what, done, len(tasks))
-            yield result
 
     def deal(self, cut: Cut) -> tuple[Deal, list[list[Block]]]:
         """Deals out the rows of a cut, and returns the blocks of each part too."""
         rows = self.sizes.part or min(PART_ROWS, self._capacity(cut) // 2)
-        if self.engine.workers and not self.sizes.part:
-            rows = min(rows, ceil(self._rows(cut) / (2 * self.engine.workers)))
+        if self.place.engine.workers and not self.sizes.part:
+            rows = min(rows, ceil(self._rows(cut) / (2 * self.place.engine.workers)))
         buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1
-        deal, common = Deal(), (self.job.outline, cut, buckets, self.scratch)
-        for some in self.tasks(f"cutting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]):
+        deal, common = Deal(), (self.job.outline, cut, buckets, self.place.scratch)
+        for some in self.place.tasks(
+            f"cutting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]
+        ):
             deal.add(some)
         if LATER in deal.buckets:
-            deal.add(next(self.engine.starmap(deal_later, [(deal.buckets[LATER], *common)])))
+            deal.add(next(self.place.engine.starmap(deal_later, [(deal.buckets[LATER], *common)])))
         return deal, pack_buckets(deal, rows)
 
     def _in_buckets(self, cut: Cut, names: Sequence[str]) -> None:
@@ -175,7 +163,7 @@ class Schedule:
         largest, capacity = max(map(rows_in, parts), default=0), self._capacity(cut)
         fitting = [blocks for blocks in parts if self.sizes.part or rows_in(blocks) <= capacity]
         try:
-            for more in self.tasks(
+            for more in self.place.tasks(
                 f"checking {cut.name}", _judge_or_refuse, [(b, cut, names, self.job) for b in fitting]
             ):
                 add_findings(findings, more, self.job)
@@ -188,14 +176,16 @@ class Schedule:
             for merged in findings.values():
                 if len(fitting) < len(parts):
                     needed = round(largest * self._row_bytes(cut))
-                    refusal = _too_large(f"its largest part has {largest:,} events, and", needed, self.engine.memory)
+                    refusal = _too_large(
+                        f"its largest part has {largest:,} events, and", needed, self.place.engine.memory
+                    )
                     merged.doubt(Statement(Why.MEMORY, refusal.reasons[0]), *refusal.tried)
                 for reason in (*deal.doubts, *deal.excuses):
                     merged.excuse(reason)
                 for reason in deal.doubts:
                     merged.doubt(reason)
             self._record(cut, findings, len(parts), largest)
-        self.scratch.remove(deal.blocks)
+        self.place.scratch.remove(deal.blocks)
 
     def _in_windows(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
         windows = [
@@ -203,10 +193,10 @@ class Schedule:
             for cut, names in cuts.items()
             if isinstance(cut, InTime)
         ]
-        progress = None if self.engine.workers else self.progress
-        self.progress("checking in time", 0, self.run.events)
-        task = (self.run, windows, self.job, self.sizes, self.scratch, progress)
-        windows = next(self.engine.starmap(_judge_in_time, [task]))
+        progress = None if self.place.engine.workers else self.place.progress
+        self.place.progress("checking in time", 0, self.run.events)
+        task = (self.run, windows, self.job, self.sizes, self.place.scratch, progress)
+        windows = next(self.place.engine.starmap(_judge_in_time, [task]))
         for cut, one in zip(cuts, windows, strict=True):
             findings = {name: one.findings.get(name, Merged()) for name in one.names}
             self._record(cut, findings, max(merged.parts for merged in findings.values()), one.largest)

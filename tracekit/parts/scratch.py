@@ -21,7 +21,7 @@ from tracekit.parts.rows import FEW_STRINGS
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, numbers_of, pack
 from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.row_groups import WIDE
-from tracekit.trace.storage import file_system
+from tracekit.trace.storage import S3, as_path, file_system
 from tracekit.trace.trace import Trace
 
 ROW = "tracekit.row"
@@ -93,11 +93,10 @@ class Scratch:
 def scratch_folder(location: str | None) -> Iterator[Scratch]:
     """Makes a folder inside a location, and removes it afterwards. Raises TracekitError TK109 if it cannot be made."""
     location = location or _default_location()
-    own = f"{location if '://' in location else Path(location).absolute()}".rstrip("/")
-    scratch = Scratch(f"{own}/tracekit-{os.urandom(6).hex()}")
+    scratch = Scratch(str(as_path(location).absolute() / f"tracekit-{os.urandom(6).hex()}"))
     files, folder = file_system(scratch.location)
     try:
-        files.create_dir(folder) if "://" in location else Path(folder).mkdir(mode=0o700, parents=True)
+        files.create_dir(folder) if location.startswith(S3) else Path(folder).mkdir(mode=0o700, parents=True)
     except OSError as error:
         raise _unusable(location, "written", error) from None
     try:
@@ -118,6 +117,8 @@ def _default_location() -> str:
 
 
 def _unusable(location: str, verb: str, error: Exception) -> TracekitError:
+    if isinstance(error, MemoryError):
+        raise error
     number = getattr(error, "errno", None)
     return TracekitError(
         "TK109", f"scratch files cannot be {verb}", at=location, found=os.strerror(number) if number else str(error),

@@ -24,8 +24,6 @@ from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-HORIZON = 5000
-"""By default, a window can hand on this many recent events to the next, whether they are known to matter or not."""
 STATE = "tracekit.state"
 """The column that says what a row is to the next window."""
 NEW, SETTLED, OPEN, SPARE = range(4)
@@ -107,7 +105,7 @@ class Windows:
             self.stop(Statement(Why.UNSUPPORTED, "a workload whose calls stand for transactions cannot be cut in time"))
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
-        carry = self.cut.carry(Window(execution, state == NEW, recent, self.forgot, final))
+        carry = self.cut.carry(Window(execution, state == NEW, recent, self.forgot, final, state == SPARE))
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
         deferred = np.isin(state, (SETTLED, SPARE)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
@@ -134,7 +132,7 @@ class Windows:
             return self._subtract_kept(rows, execution, deferred, job)
         fewer = where(rows, ~spare)
         results = self._subtract_kept(fewer, self._execution(fewer, job, final), deferred[~spare], job)
-        if not any(result.violations or result.reasons for result in results.values()):
+        if not any(result.violations for result in results.values()):
             return results
         lenient = self._subtract_kept(rows, execution, deferred, job)
         why = "an earlier operation whose outcome is unknown may explain it, unless it has already taken effect"
@@ -168,10 +166,10 @@ class Windows:
         if not result.violations:
             return result
         reported = self.findings[name].sums.violations if name in self.findings else ()
-        known = set(map(identity, (*before.violations, *reported)))
+        known = set(map(identity, reported if self.cut.keeps_whole_run else (*before.violations, *reported)))
         fresh = [violation for violation in result.violations if identity(violation) not in known]
         # If only old rows show a violation now, and did not before, forgotten rows may be what is missing.
-        old = [v for v in fresh if (rows := _rows_of(v, part)) and settled[rows].all()]
+        old = [v for v in fresh if not self.cut.keeps_whole_run and (rows := _rows_of(v, part)) and settled[rows].all()]
         certain = tuple(violation for violation in fresh if violation not in old)
         unlisted = result.violations_total - len(result.violations)
         total = max(len(certain), result.violations_total - before.violations_total - len(old))

@@ -239,6 +239,8 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     if result.trace.accounts:
         dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
         blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width, dismissals))
+    if result.cuts:
+        blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
     if result.broken_assumptions:
         blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
     blocks.append(
@@ -249,6 +251,22 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     if result.again:
         blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
     return "\n".join(blocks)
+
+
+def describe_cuts(result: Result) -> list[str]:
+    """How a large run was cut, with one line for each cut."""
+    lines = []
+    for cut in result.cuts:
+        families = [(family, list(names)) for family, names in groupby(cut.checks, lambda c: c.partition(".")[0])]
+        names = [
+            name
+            for family, some in families
+            for name in (some if len(some) < 3 else [f"{family} ({len(some)} checks)"])
+        ]
+        size = f"{cut.parts:,} parts of up to " if cut.parts > 1 else ""
+        horizon = "" if cut.horizon is None else f", horizon {cut.horizon:,}"
+        lines.append(f"{', '.join(names)}: {cut.cut}, {size}{count(cut.largest, 'event')}{horizon}")
+    return lines
 
 
 def _assumptions(result: Result) -> list[str]:

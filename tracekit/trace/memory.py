@@ -1,20 +1,29 @@
-"""The amount of memory available, so that an oversized file is refused before it brings the machine down."""
+"""The amount of memory available, so that a large run is cut or refused before it brings the machine down."""
 
 from __future__ import annotations
 
+import errno
 import os
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from tracekit.errors import TracekitError
 
 CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
 """Where Linux publishes a container's limit. A process that exceeds it is killed without a MemoryError."""
-
+OWN_GROUP = Path("/proc/self/cgroup")
 
 BASE = 250_000_000
 """The bytes that Python, the libraries and the compiler take before there is any event."""
+MINIMUM = 350_000_000
+"""The least that an analysis can be limited to."""
+RESERVED = 600_000_000
+"""The address space that the libraries and the threads' stacks reserve without using it."""
+MARGIN = 0.15
+"""The share of the machine's memory that is left to others."""
+M_ARENA_MAX = -8
 
 
 def installed() -> int:
@@ -22,10 +31,81 @@ def installed() -> int:
     limits = [sys.maxsize]
     if "SC_PHYS_PAGES" in getattr(os, "sysconf_names", ()):
         limits.append(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE"))
-    for path in CONTAINER:
+    for path in (*CONTAINER, *_limits_of_groups()):
         with suppress(OSError, ValueError):  # the file says "max" if there is no limit
             limits.append(int(path.read_bytes()))
     return min(limits)
+
+
+def _limits_of_groups() -> list[Path]:
+    """The files with the limits that systemd or a batch system may have set for this process."""
+    with suppress(OSError):
+        for line in OWN_GROUP.read_text().splitlines():
+            if line.startswith("0::/"):
+                group = Path(line.removeprefix("0::/"))
+                return [CONTAINER[0].parent / folder / CONTAINER[0].name for folder in (group, *group.parents)]
+    return []
+
+
+def allowed() -> int:
+    """Returns what the machine, the container and ``ulimit`` allow, less a margin."""
+    return min(round(installed() * (1 - MARGIN)), _soft_limit("RLIMIT_AS") - RESERVED, _soft_limit("RLIMIT_DATA"))
+
+
+def _soft_limit(name: str) -> int:
+    if sys.platform == "win32":
+        return sys.maxsize
+    import resource
+
+    limit = resource.getrlimit(getattr(resource, name))[0]
+    return sys.maxsize if limit == resource.RLIM_INFINITY else limit
+
+
+def set_limit(size: int) -> None:
+    """Makes an allocation beyond a size raise MemoryError, where the system would kill the process. Only on Linux."""
+    if sys.platform == "linux":
+        import resource
+
+        resource.setrlimit(resource.RLIMIT_DATA, (size, resource.getrlimit(resource.RLIMIT_DATA)[1]))
+
+
+@contextmanager
+def limited_to(size: int) -> Iterator[None]:
+    """Applies `set_limit` for a while. It never raises a limit that is already set."""
+    before = _soft_limit("RLIMIT_DATA")
+    set_limit(min(size, before))
+    try:
+        yield
+    finally:
+        set_limit(-1 if before == sys.maxsize else before)
+
+
+def save_address_space() -> None:
+    """Under ``ulimit -v``, stops the C library from reserving 64 MB for each thread.
+
+    Raises TracekitError TK114 if not even the libraries fit. Some of them would end the process.
+    """
+    if _soft_limit("RLIMIT_AS") < sys.maxsize:
+        import ctypes
+
+        with suppress(OSError, AttributeError):  # Only glibc has it.
+            ctypes.CDLL(None).mallopt(M_ARENA_MAX, 1)
+    for option, name, least in (("-v", "RLIMIT_AS", MINIMUM + RESERVED), ("-d", "RLIMIT_DATA", MINIMUM // 2)):
+        if (limit := _soft_limit(name)) < least:
+            error = too_large(f"ulimit {option}", f"a limit of {limit / 1e6:,.0f} MB")
+            error.want = f"at least {least / 1e6:,.0f} MB"
+            raise error
+
+
+def is_lack_of_memory(error: BaseException) -> bool:
+    """Whether an error says in some library's way that memory ran out."""
+    if isinstance(error, MemoryError) or getattr(error, "errno", None) == errno.ENOMEM:
+        return True
+    signs = ("failed to map segment", "cannot allocate memory", "can't start new thread", "out of memory", "bad_alloc")
+    if any(sign in str(error).lower() for sign in signs):
+        return True
+    cause = error.__cause__ or error.__context__
+    return isinstance(error, OSError | ImportError) and cause is not None and is_lack_of_memory(cause)
 
 
 def release_freed() -> None:

@@ -24,6 +24,7 @@ from tracekit.trace.output import write_whole
 from tracekit.trace.row_groups import BATCH, Reader, SharedFile, members_by_group, read_columns
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
+from tracekit.trace.storage import RemotePath, as_path
 from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import NamedClocks
 
@@ -51,7 +52,7 @@ def read_parquet(
         truncated or damaged, TK106 or TK107 bad metadata, TK108 written by a newer version.
     """
     try:
-        return _read(open_parquet(path if isinstance(path, Path) else Path(path)), str(Path(path)), columns, progress)
+        return _read(open_parquet(as_path(path)), str(as_path(path)), columns, progress)
     except UnicodeDecodeError as error:
         raise damaged(str(path), error) from None
 
@@ -235,13 +236,17 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
             help="its writer was stopped before it closed the file; a Parquet file without its end cannot be read",
         )
     try:
-        source = pa.OSFile(os.fspath(path)) if in_memory is None else pa.BufferReader(in_memory)
+        source = _source(path) if in_memory is None else pa.BufferReader(in_memory)
         with pq.ParquetFile(source) as file:
             texts = [field.name for field in file.schema_arrow if dictionaries and is_text(field.type)]
             encoded = sorted(set(texts) - _delta_encoded(file.metadata))
         return SharedFile(source, read_dictionary=encoded, page_checksum_verification=True)
     except (pa.ArrowException, OSError, UnicodeDecodeError) as error:
         raise damaged(str(path), error) from None
+
+
+def _source(path: Path) -> pa.NativeFile:
+    return pa.PythonFile(path.open("rb"), "r") if isinstance(path, RemotePath) else pa.OSFile(os.fspath(path))
 
 
 def _delta_encoded(meta: pq.FileMetaData) -> set[str]:

@@ -17,7 +17,8 @@ from tracekit.consistency.history import history_of, transactional
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows, pair_calls
 from tracekit.order.program import ProgramOrder
-from tracekit.parts.cut import LATER, SHARED, ByColumn, Cut, Labels, first_of_each, labels_of, last_of_each
+from tracekit.parts.cut import LATER, SHARED, ByColumn, Cut, InTime, Labels, first_of_each, labels_of, last_of_each
+from tracekit.parts.cuts.registers import carry_registers
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -66,6 +67,11 @@ def _has_keys(sample: Execution) -> bool:
     return key is not None and bool(key.present.any()) and has_separate_objects(sample)
 
 
+def _has_registers(sample: Execution) -> bool:
+    history = sample.derive(history_of)
+    return has_separate_objects(sample) and history.model.make is None and history.skew is not None
+
+
 def _label_by_key(piece: Trace, final: bool) -> Labels:
     """Gives both rows of an operation the label of its key. A response may lack the key, or name a wrong one.
 
@@ -103,6 +109,10 @@ CUTS = (
         "by key",
         ("consistency.linearizable", "consistency.eventual", "consistency.durability", "consistency.bounded-staleness"),
         calls_and_faults, history_columns, _has_keys, agree=AGREED, label=_label_by_key,
+    ),
+    InTime(
+        "in time", ("consistency.linearizable",), client_rows, history_columns, _has_registers, agree=AGREED,
+        carry=carry_registers, keeps_whole_run=True,
     ),
     Cut(
         "whole, on the clients' events",

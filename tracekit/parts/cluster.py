@@ -1,0 +1,168 @@
+"""The engine for a Dask cluster. Workers exchange rows through files, so all that it needs from Dask are retries."""
+
+from __future__ import annotations
+
+import logging
+import os
+import pickle
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import CancelledError
+from contextlib import ExitStack, contextmanager, suppress
+from itertools import islice
+from typing import Any, TypeVar
+
+from tracekit.base.immutable import immutable
+from tracekit.base.words import size
+from tracekit.errors import TracekitError
+from tracekit.trace.memory import BASE, MINIMUM, set_limit
+from tracekit.version import TOOL
+
+R = TypeVar("R")
+
+CONNECT_S, WORKERS_S = 10.0, 60.0
+"""How long to wait for the scheduler, and for a worker if there is none."""
+TASKS_PER_WORKER = 4
+"""How many tasks are submitted ahead."""
+USABLE = 0.7
+"""The share of its memory limit at which Dask begins to hold a worker back."""
+CLIENT, WORKER = 250_000_000, 80_000_000
+"""The memory of the client with its scheduler, and what Dask adds to each worker."""
+
+
+@immutable
+class Cluster:
+    """See `Engine`. at: the option that names it."""
+
+    client: Any
+    at: str
+    workers: int
+    memory: int
+
+    def starmap(self, function: Callable[..., R], tasks: Sequence[tuple[Any, ...]]) -> Iterator[R]:
+        """See `Engine`. Raises TracekitError TK116 if the cluster fails."""
+        import cloudpickle
+
+        run = _runner()
+        submitted = (self.client.submit(run, cloudpickle.dumps((function, task)), pure=False) for task in tasks)
+        with _failing_as(self.at):
+            futures = deque(islice(submitted, TASKS_PER_WORKER * self.workers))
+        while futures:
+            with _failing_as(self.at):
+                worker_has, succeeded, outcome = self._wait(futures.popleft())
+                futures.extend(islice(submitted, 1))
+            if worker_has != TOOL:
+                raise TracekitError(
+                    "TK116", "a worker has another version of tracekit", at=self.at, found=worker_has, want=TOOL,
+                    help="install the same version on all workers",
+                )  # fmt: skip
+            if not succeeded:
+                raise outcome
+            yield outcome
+
+    def _wait(self, future: Any) -> Any:
+        """Dask would wait for ever if all workers are gone."""
+        staffed = time.monotonic()
+        while True:
+            with suppress(TimeoutError):
+                return future.result(timeout=1)
+            if self.client.status != "running":
+                raise OSError("the connection to the scheduler was lost")
+            if self.client.nthreads():
+                staffed = time.monotonic()
+            elif time.monotonic() - staffed > WORKERS_S:
+                raise OSError(f"it has had no worker for {WORKERS_S:g} s")
+
+
+def _runner() -> Callable[[bytes], tuple[str, bool, Any]]:
+    """What a worker is sent. It is sent as code, so that it can say which tracekit the worker has, if any."""
+    wanted = TOOL
+
+    def run(task: bytes) -> tuple[str, bool, Any]:
+        try:
+            from tracekit.version import TOOL as installed  # noqa: N811
+        except ImportError:
+            return "no tracekit", False, None
+        if installed != wanted:
+            return installed, False, None
+        function, arguments = pickle.loads(task)
+        try:
+            return installed, True, function(*arguments)
+        except Exception as error:  # The client must tell the task's errors from the cluster's.
+            return installed, False, error
+
+    return run
+
+
+@contextmanager
+def _failing_as(at: str) -> Iterator[None]:
+    from distributed import KilledWorker
+
+    try:
+        yield
+    except KilledWorker:
+        hint = "they may have run out of memory: give them more, or lower --max-memory"
+        raise TracekitError("TK116", "several workers died on the same task", at=at, help=hint) from None
+    except (OSError, CancelledError, RuntimeError, ValueError) as error:
+        hint = "check that the scheduler is running there, and that it has workers"
+        found = str(error).partition("\n")[0] or "the connection to the scheduler was lost"
+        raise TracekitError("TK116", "the cluster cannot be used", at=at, found=found, help=hint) from None
+
+
+@contextmanager
+def dask_engine(name: str, memory: int, is_asked: bool) -> Iterator[Cluster]:
+    """Starts a local cluster (``dask``, ``dask:4``), or connects to one (``dask:tcp://HOST:PORT``).
+
+    memory: for all processes of a local cluster together. If it `is_asked` for, it also limits each remote task.
+
+    Raises
+    ------
+    TracekitError: TK116 if Dask is not installed, or if the cluster cannot be used.
+    """
+    at, address = f"--engine {name}", name.partition(":")[2]
+    try:
+        from distributed import Client
+    except ImportError:
+        raise TracekitError("TK116", "Dask is not installed", at=at, help="pip install 'tracekit[cluster]'") from None
+    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # Failures are reported as errors.
+    with ExitStack() as stack:
+        with _failing_as(at):
+            if not address or address.isdecimal():
+                workers = int(address or max(1, min(os.cpu_count() or 1, (memory - CLIENT) // (4 * MINIMUM))))
+                each = _share(memory, workers, at)
+                client = stack.enter_context(Client(stack.enter_context(_local(workers)), set_as_default=False))
+                client.run(set_limit, each + WORKER)
+            else:
+                client = stack.enter_context(Client(address, timeout=CONNECT_S, set_as_default=False))
+                client.wait_for_workers(1, timeout=WORKERS_S)
+                workers, each = _capacity(client, memory if is_asked else None)
+        yield Cluster(client, at, workers, max(each, MINIMUM) - BASE)
+
+
+def _share(memory: int, workers: int, at: str) -> int:
+    each = (memory - CLIENT) // max(1, workers) - WORKER
+    if not workers or each < MINIMUM:
+        raise TracekitError(
+            "TK116", "the memory is too small for this many workers", at=at, found=size(memory),
+            want=f"at least one worker, and {size(CLIENT + max(1, workers) * (MINIMUM + WORKER))}",
+        )  # fmt: skip
+    return each
+
+
+def _local(workers: int) -> Any:
+    from distributed import LocalCluster
+
+    return LocalCluster(
+        n_workers=workers, threads_per_worker=1, memory_limit=0, host="127.0.0.1", silence_logs=logging.CRITICAL,
+        dashboard_address=None, scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
+    )  # fmt: skip
+
+
+def _capacity(client: Any, asked: int | None) -> tuple[int, int]:
+    """How many tasks an existing cluster does at once, and the memory of each. A worker's threads share its memory."""
+    workers = client.scheduler_info(n_workers=-1)["workers"].values()
+    limits = [
+        round(USABLE * worker["memory_limit"] / worker["nthreads"]) for worker in workers if worker["memory_limit"]
+    ]
+    return sum(worker["nthreads"] for worker in workers), min([*limits, *filter(None, [asked])], default=4 * MINIMUM)
