@@ -167,6 +167,7 @@ def test_strings_after_integers_are_spelled_as_in_the_whole_log() -> None:
     [
         ("a.jsonl", [event("c", "invoke", f="read", key=key) for key in ("1", "a", 1)], "another `key`"),
         ("b.jsonl", [event("n1"), event("n2"), event("n1", seq=7)], "other events"),
+        ("d.csv", ["process,kind,note", 'n1,send,"a long\nnote"', "n1,send,", "n2,send,", 'xyz"'], "remains of a row"),
         ("c.edn", [*operations(12, "[0 {}]"), *operations(1)], "another `value`"),
     ],
 )

@@ -43,9 +43,11 @@ class Dialect(ABC):
     """Cuts the logs of one format into blocks, and hands these to its reader. It keeps its state in the excerpt.
 
     processes: how many recent processes have their last events in the context.
+    is_table: whether the log is CSV, where a cell may have line breaks.
     """
 
     processes = 64
+    is_table = False
 
     def cut(self, data: bytes, context: bytes) -> int:
         """Returns the offset after the last record that can be read already, or 0."""
@@ -61,7 +63,7 @@ class Dialect(ABC):
 
     def is_record(self, line: bytes) -> bool:
         """Whether a line that gave an event does so without the lines around it."""
-        return True
+        return not self.is_table or (line.count(b'"') % 2 == 0 and b"\r" not in line.rstrip(b"\r\n"))
 
     def is_inert(self, line: bytes) -> bool:
         """Whether a line that was not understood can be repeated without changing how its neighbours are read."""
@@ -82,11 +84,6 @@ def doubt(
     """Returns the guess that reading in pieces changes nothing, with a sign that it does."""
     other = Alternative(reading, evidence, READ_WHOLE, reverses=reverses, fields=tuple(fields))
     return Guess(Assumed.READER, "the log means the same in pieces as it does whole", "assumed", READ_WHOLE, [other])
-
-
-def is_table_row(line: bytes) -> bool:
-    """Whether a line of a table is one whole row."""
-    return line.count(b'"') % 2 == 0 and b"\r" not in line.rstrip(b"\r\n")
 
 
 def event_lines(trace: Trace) -> Int64:

@@ -19,7 +19,7 @@ from tracekit.formats.pieces import after_last_line
 from tracekit.formats.text import DELIMITERS, HEAD, slices
 from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.context import first_and_last
-from tracekit.inputs.in_pieces.dialect import Dialect, Reading, doubt, event_lines, is_table_row
+from tracekit.inputs.in_pieces.dialect import Dialect, Reading, doubt, event_lines
 from tracekit.inputs.in_pieces.totals import SO_FAR
 from tracekit.mappings.channels import SENDER
 from tracekit.mappings.mapped import OP_NAME, read_with
@@ -43,6 +43,7 @@ class Mapped(Dialect):
 
     def __init__(self, mapping: MappingFile, at: str) -> None:
         self.mapping, self.kind = mapping, mapping.layout.kind
+        self.is_table = self.kind == "csv"
         targets = {source.target for source in mapping.operation}
         self.has_intervals = bool(targets & {"start", "duration"})
         self.computes_ends = targets >= {"start", "duration"} and "end" not in targets
@@ -67,7 +68,7 @@ class Mapped(Dialect):
 
     def cut(self, data: bytes, context: bytes) -> int:
         """Cuts a table outside quotes."""
-        if self.kind != "csv":
+        if not self.is_table:
             return after_last_line(data)
         delimiter = self.mapping.layout.delimiter or max(
             DELIMITERS, key=(context or data)[:HEAD].decode("latin-1").count
@@ -78,10 +79,6 @@ class Mapped(Dialect):
         """A call's computed end is moved if the next call of its process seems to start before it."""
         is_needed = self.computes_ends and self.mapping.sequential is not False and size >= HEAD
         return min(size // 4, MAX_LOOKAHEAD) if is_needed else 0
-
-    def is_record(self, line: bytes) -> bool:
-        """A cell of a table may have line breaks."""
-        return self.kind != "csv" or is_table_row(line)
 
     def is_inert(self, line: bytes) -> bool:
         """Lines of text stand alone."""

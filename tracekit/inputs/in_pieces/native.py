@@ -15,7 +15,7 @@ from tracekit.formats.native.log_metadata import NativeLog
 from tracekit.formats.pieces import after_last_line
 from tracekit.formats.text import MAX_TITLE_LINES, as_utf8
 from tracekit.inputs.in_pieces.block import Block
-from tracekit.inputs.in_pieces.dialect import Dialect, Reading, is_table_row
+from tracekit.inputs.in_pieces.dialect import Dialect, Reading
 from tracekit.trace.join import first_seqs, mentioned_processes, with_coverage
 from tracekit.trace.trace import Trace
 
@@ -48,6 +48,8 @@ class JsonLines(Dialect):
 class Csv(Dialect):
     """Tables with the schema's columns."""
 
+    is_table = True
+
     def cut(self, data: bytes, context: bytes) -> int:
         """Cuts after the header and outside quotes."""
         header = find_header(context or data[: after_last_line(data[:MAX_HEADER])])
@@ -58,10 +60,6 @@ class Csv(Dialect):
     def read(self, file: Path, block: Block, excerpt: Excerpt) -> Reading:
         """Reads the rows below the header, which is part of the context."""
         return _reading(recording_csv.read_excerpt(file, excerpt), excerpt)
-
-    def is_record(self, line: bytes) -> bool:
-        """A cell may have line breaks."""
-        return is_table_row(line)
 
 
 def _reading(log: NativeLog, excerpt: Excerpt) -> Reading:

@@ -127,6 +127,11 @@ class Stream:
             yield doubt(evidence, what, [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name])
         if _are_interleaved(reading, excerpt):
             yield doubt(f"events from {place} on belong before events of earlier lines", "their order matters")
+        for shape in reading.trace.accounts[0].shapes if self.dialect.is_table and not excerpt.is_whole else ():
+            line = block.line_at(shape.place)  # The context has no rows of several lines to compare it with.
+            if line and not shape.fields and not self.dialect.is_record(block.bytes_of(line)):
+                evidence = f"{block.relocate_text(shape.place)} has a quotation mark without a partner"
+                yield doubt(evidence, "that line is what remains of a row")
         for evidence in excerpt.doubts:
             yield doubt(evidence, f"it matters that {evidence}")
 

@@ -41,7 +41,7 @@ class Totals:
         self.guesses = {_subject(guess): guess for guess in map(_guess_from, state.get("guesses", ()))}
         self.counts: dict[str, int] = dict(state.get("counts", {}))
         notes = state.get("unmatched")
-        self.unmatched = None if notes is None else list(map(statement_from, notes))
+        self.unmatched: list[str] | None = None if notes is None else list(map(statement_from, notes))
         self.harmless: set[str] = set(state.get("harmless", ()))
         self.sampled: Any = state.get("sampled")
 
@@ -131,6 +131,8 @@ class Totals:
             guess = Guess(Assumed.READER, "further guesses of the reader are right", "assumed", guess.declare, [other])
             subject = guess.chosen
         first = self.guesses.setdefault(subject, guess)
+        if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):  # It has proved to be a 12-hour clock.
+            first = guess
         readings = {other.reading for other in first.alternatives}
         news = [other for other in guess.alternatives if other.reading not in readings]
         self.guesses[subject] = first.with_alternatives((*first.alternatives, *news)[:MAX_GUESSES])
@@ -138,7 +140,7 @@ class Totals:
 
 
 def _subject(guess: Guess) -> str:
-    return f"{guess.chosen}\0{guess.declare}"
+    return guess.declare if "period_ns" in guess.facts else f"{guess.chosen}\0{guess.declare}"
 
 
 def _with_count(sentence: str, number: int) -> str:
@@ -178,7 +180,7 @@ def _account_from(entry: Mapping[str, Any]) -> Account:
 def statement_to_json(statement: str) -> dict[str, Any]:
     """Returns a statement or a guess as plain data."""
     assert isinstance(statement, Statement), "plain strings need no conversion"
-    entry = {"code": str(statement.code), "text": str(statement), "facts": dict(statement.facts)}
+    entry: dict[str, Any] = {"code": str(statement.code), "text": str(statement), "facts": dict(statement.facts)}
     if isinstance(statement, Guess):
         others = [[o.reading, o.evidence, o.declare, list(o.reverses), list(o.fields)] for o in statement.alternatives]
         entry |= {"guess": [statement.chosen, statement.evidence, statement.declare], "alternatives": others}
