@@ -33,9 +33,12 @@ COSTS: Mapping[str, tuple[float, float]] = {
 """Microseconds per operation, and per operation and client. Checks that are not listed cost next to nothing."""
 
 
-def allowance(required: Iterable[str], execution: Execution) -> float:
-    """The total seconds for optional checks: as many as the required ones take, and at least `MIN_ALLOWANCE_S`."""
-    return max(MIN_ALLOWANCE_S, sum(seconds(name, execution) for name in sorted(required)))
+def allowance(required: Iterable[str], execution: Execution, share: float = 1.0) -> float:
+    """The total seconds for optional checks: as many as the required ones take, and at least `MIN_ALLOWANCE_S`.
+
+    share: how much of its run the execution is.
+    """
+    return max(MIN_ALLOWANCE_S * share, sum(seconds(name, execution) for name in sorted(required)))
 
 
 def seconds(name: str, execution: Execution) -> float:

@@ -37,6 +37,7 @@ class Job:
     required, asked, everything: as in `Request`.
     scratch: where parts are kept. Windows of a growing log need none.
     for_report: store a part that has a violation.
+    events: the size of the run, if it is known.
     """
 
     outline: Outline
@@ -46,6 +47,7 @@ class Job:
     everything: bool = False
     scratch: Scratch | None = None
     for_report: bool = False
+    events: int = 0
 
 
 def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, CheckResult]:
@@ -53,11 +55,11 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
 
     A check runs even if the part has none of its events, because their absence may break a rule.
     """
-    checks = _find_checks(names, job.options)
+    checks, share = _find_checks(names, job.options), len(execution.trace) / max(job.events, len(execution.trace), 1)
 
     def run(other: Execution, only: Collection[str] | None) -> list[CheckResult]:
         chosen = {name: check for name, check in checks.items() if only is None or name in only}
-        spare_s = float("inf") if job.everything else effort.allowance(job.required & chosen.keys(), other)
+        spare_s = float("inf") if job.everything else effort.allowance(job.required & chosen.keys(), other, share)
         results = run_checks(chosen, other, job.required, job.asked, spare_s, None)[0]
         return [replace(result, check=name, required=name in job.required) for name, result in results.items()]
 
