@@ -88,7 +88,9 @@ def combine_codes(*columns: NDArray[np.integer[Any]]) -> Int64:
         if span * width >= 1 << 62:  # Renumber both, so that the product cannot overflow.
             column, low, width = factorize(column)[1], 0, len(column) + 1
             codes, span = factorize(codes)[1], len(column) + 1
-        codes, span = codes * width + np.subtract(column, low, dtype=np.int64), span * width
+        codes *= width  # In place, because fresh memory is slow.
+        codes += np.subtract(column, low, dtype=np.int64) if low or column.dtype.kind == "u" else column
+        span *= width
     return codes
 
 

@@ -33,7 +33,16 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
     request = Request.of(settings.check, settings.expect, settings.all, sample)
     applicable = request.applicable(sample)
     chosen, required = request.choose(applicable, sample)
-    job = Job(run.outline, options, frozenset(required), request.asked, settings.all, place.scratch, place.for_report, run.events)
+    job = Job(
+        run.outline,
+        options,
+        frozenset(required),
+        request.asked,
+        settings.all,
+        place.scratch,
+        place.for_report,
+        run.events,
+    )
     schedule = Schedule(run, job, place, sizes, _comparable(run, sample))
     if clocks_may_differ(schedule, sample):
         schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))

@@ -188,14 +188,20 @@ def _hash_strings(texts: pa.StringArray) -> Int64:
 
 def last_of_each(chosen: Bool, *groups: NDArray[Any]) -> Bool:
     """The last chosen row of each group, such as the last send of each process. O(n) for small codes."""
-    rows = np.flatnonzero(chosen)
-    distinct, group = factorize(combine_codes(*(codes[rows] for codes in groups)))
-    latest, last = np.empty(len(distinct), np.int64), np.zeros(len(chosen), np.bool_)
-    latest[group] = rows  # Of several assignments to a cell, the last one stays.
-    last[latest] = True
-    return last
+    return _one_of_each(chosen, groups, slice(None))
 
 
 def first_of_each(chosen: Bool, *groups: NDArray[Any]) -> Bool:
     """The first chosen row of each group."""
-    return last_of_each(chosen[::-1], *(codes[::-1] for codes in groups))[::-1]
+    return _one_of_each(chosen, groups, slice(None, None, -1))
+
+
+def _one_of_each(chosen: Bool, groups: tuple[NDArray[Any], ...], direction: slice) -> Bool:
+    rows = np.flatnonzero(chosen)
+    columns = [codes if len(rows) == len(chosen) else codes[rows] for codes in groups]
+    group = columns[0] if len(columns) == 1 and columns[0].min(initial=0) >= 0 else combine_codes(*columns)
+    group = group if group.max(initial=0) <= 4 * len(rows) else factorize(group)[1]
+    row_of, found = np.full(int(group.max(initial=-1)) + 1, -1), np.zeros(len(chosen), np.bool_)
+    row_of[group[direction]] = rows[direction]  # Of several assignments to a cell, the last one stays.
+    found[row_of[row_of >= 0]] = True
+    return found

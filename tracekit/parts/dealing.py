@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by
+from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement
 from tracekit.execution import Execution
 from tracekit.parts.cut import LATER, SHARED, UNREAD, ByColumn, Cut, Labels
@@ -76,7 +76,11 @@ def deal_out(rows: Trace, labels: Labels, buckets: int, scratch: Scratch) -> Dea
     read = np.flatnonzero(labels.values != UNREAD)
     label: Int64 = labels.values if len(read) == len(rows) else labels.values[read]
     slot = (np.where(label < 0, label, label % buckets) - LATER).astype(np.uint16 if buckets < 65_000 else np.int64)
-    blocks = scratch.write(rows.select(read[order_by(slot)]), np.cumsum([0, *np.bincount(slot)])) if len(read) else []
+    blocks = (
+        scratch.write(rows.select(read[np.argsort(slot, kind="stable")]), np.cumsum([0, *np.bincount(slot)]))
+        if len(read)
+        else []
+    )
     dealt = {number: [block] for number, block in enumerate(blocks, LATER) if block.rows}
     return Deal(dealt, labels.doubts, labels.excuses)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
 from tracekit.parts.cut import first_of_each, last_of_each
 from tracekit.parts.rows import FEW_STRINGS, compacted, with_columns
@@ -44,7 +44,7 @@ def _spread(trace: Trace, size: int) -> Int64:
 
 def _examples(trace: Trace) -> Bool:
     everything, calls = np.ones(len(trace), np.bool_), client_rows(trace)
-    chosen = first_of_each(everything, _sorts(trace))
+    chosen = _first_of_each_sort(trace)
     for rows in (everything, *([calls] if calls.any() and not calls.all() else [])):
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
     for name, column in trace.columns.items():
@@ -52,8 +52,10 @@ def _examples(trace: Trace) -> Bool:
         if present.any():
             chosen[[present.argmax(), present.argmin()]] = True
         if isinstance(column, Column) and name in CLOCKS and present.any():
-            timed = np.flatnonzero(present)
-            chosen[timed[[column.values[timed].argmin(), column.values[timed].argmax()]]] = True
+            times = (
+                column.values if present.all() else np.where(present, column.values, column.values[present.argmax()])
+            )
+            chosen[[times.argmin(), times.argmax()]] = True
     for name in ("peer", "source", "fault.process"):
         if (values := trace.get(name)) is not None and values.texts is not None and len(values.texts):
             chosen |= first_of_each(
@@ -62,21 +64,21 @@ def _examples(trace: Trace) -> Bool:
     return chosen
 
 
-def _sorts(trace: Trace) -> Int64:
-    """A code for each row's kind, name and function, and as far as they are few, for its fields and process."""
+def _first_of_each_sort(trace: Trace) -> Bool:
+    """Events differ in their kind, name and function, and as far as that leaves few, in their fields and process."""
     f = trace.get("f")
     is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS
-    sorts = factorize(combine_codes(trace.kind, _names(trace), *([f.values] if f and is_named else [])))[1]
+    sorts = [trace.kind, *([_names(trace)] if "name" in trace else []), *([f.values] if f and is_named else [])]
     fields = np.zeros(len(trace), np.int32)
     optional = [column for column in trace.columns.values() if column.stored_valid is not None]
     for number, column in enumerate(optional, 1):
         fields += fields + column.present
-        if number % 6 == 0:  # Dense codes keep this linear.
+        if number % 8 == 0:  # Dense codes keep this linear.
             fields = factorize(fields)[1].astype(np.int32)
-    for finer in (fields, trace.process):
-        distinct, codes = factorize(combine_codes(sorts, finer))
-        sorts = codes if len(distinct) <= MAX_SORTS else sorts
-    return sorts
+    for finer in ([fields, trace.process], [fields], []):
+        if np.count_nonzero(first := first_of_each(np.ones(len(trace), np.bool_), *sorts, *finer)) <= MAX_SORTS:
+            break
+    return first
 
 
 def _names(trace: Trace) -> Int64:
