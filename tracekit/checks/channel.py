@@ -20,7 +20,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.matching import Origin
 from tracekit.results import Violation
 from tracekit.rules.facts import Facts
-from tracekit.rules.gaps import DeclaredWhole, earlier_receipts
+from tracekit.rules.gaps import DeclaredWhole, earlier_receipts, whole_run
 from tracekit.rules.rows import Codes, RowView
 from tracekit.rules.rule import Finding, never, rule, together
 from tracekit.trace.columns import AnyColumn, ListColumn
@@ -51,7 +51,7 @@ class Channels(RowView):
 
     def missing(self, kind: Kind, rows: Int64) -> tuple[Bool, Statement | None]:
         """Which of these messages may have an unrecorded other end of this `kind`, and why."""
-        nameless = self.messages.nameless[kind is Kind.RECEIVE]
+        nameless = whole_run(self.execution).messages.nameless[kind is Kind.RECEIVE]
         if self.messages.identified and len(nameless):
             return np.full(len(rows), True), Statement(
                 Why.FIELD_MISSING, f"{len(nameless):,} {kind.label}s carry no message id"
@@ -285,7 +285,7 @@ def _fifo_declared(execution: Execution) -> bool:
 )  # fmt: skip
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""
-    if c.messages.origin is Origin.MATCHED or not len(c.messages.receives):
+    if c.messages.origin is Origin.MATCHED or not (len(c.messages.receives) or len(whole_run(c.execution).messages.receives)):
         return Finding(
             0,
             reasons=(

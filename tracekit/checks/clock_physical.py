@@ -35,7 +35,7 @@ def _declared(execution: Execution) -> bool:
     if "skew_ns" not in trace.run.bounds and not trace.run.clocks:
         return False
     bounded = Skew.declared(trace).bounded
-    return bool(bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | ("vclock" in trace)]].any())
+    return bool(bounded[trace.process[trace.is_kind(Kind.SEND, Kind.RECEIVE) | ("vclock" in trace.whole)]].any())
 
 
 class Times(RowView):

@@ -56,8 +56,12 @@ class Messages:
 
     @cached_property
     def identified(self) -> bool:
-        """Whether any send or receive has a message id."""
-        return bool(len(self.sends) or len(self.receives))
+        """Whether any send or receive has a message id. A part of a run has ids if the run does."""
+        if len(self.sends) or len(self.receives):
+            return True
+        whole = self.trace.whole
+        ids = whole.get("message") if whole is not self.trace and "message" in self.trace else None
+        return ids is not None and bool((ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any())
 
     @cached_property
     def receives(self) -> NDArray[np.int64]:

@@ -57,6 +57,8 @@ class Cut:
     closes_gaps: whether a part's `seq` hides that rows were left out.
     proves: if not, the cut can find violations, but cannot show that a check holds.
     agree: the assumptions that all parts must share, or else their results cannot be added up.
+    contingent: the anomalies that are violations only if the parts agree.
+    needs_all_sends: whether a send that is missing anywhere in the run casts doubt on a violation (`Outline.lost_send`).
     """
 
     name: str
@@ -67,6 +69,8 @@ class Cut:
     closes_gaps: bool = True
     proves: bool = True
     agree: tuple[Assumed, ...] = ()
+    contingent: tuple[str, ...] = field(default=(), kw_only=True)
+    needs_all_sends: bool = field(default=False, kw_only=True)
 
 
 @immutable
@@ -149,10 +153,12 @@ class InTime(Cut):
     ----------
     carry: says what each one hands on to the next.
     keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among them counts.
+    forgets_messages: whether the results are right only if no id of a forgotten message is used again.
     """
 
     carry: Callable[[Window], Carry] = field(kw_only=True)
     keeps_whole_run: bool = field(default=False, kw_only=True)
+    forgets_messages: bool = field(default=False, kw_only=True)
 
 
 def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:

@@ -118,4 +118,4 @@ def load_part(blocks: Sequence[Block], cut: Cut, job: Job) -> Trace:
         early = (name for name, events in job.outline.missing.items() if seen[rows.process_code(name)] < events)
         ends = {name: {**rows.run.coverage.get(name, {}), "end": False} for name in early}
         rows = replace(rows, run=replace(rows.run, coverage={**rows.run.coverage, **ends}))
-    return as_part(rows, job.outline, cut.closes_gaps)
+    return as_part(rows, replace(job.outline, by_column=isinstance(cut, ByColumn)), cut.closes_gaps)

@@ -76,7 +76,8 @@ def findings_of(part: Trace, results: Mapping[str, CheckResult], names: Sequence
     """Prepares the results of a part for merging."""
     findings = {name: Merged(skipped=True) for name in names}
     for name, result in results.items():
-        findings[name] = Merged.of(result, [_moment(part, violation) for violation in result.violations], cut.agree)
+        moments = [_moment(part, violation) for violation in result.violations]
+        findings[name] = Merged.of(result, moments, cut.agree, cut.contingent)
     violated = [name for name, result in results.items() if result.violations and result.required]
     shown = _store(part, job) if violated else None
     for name in violated:

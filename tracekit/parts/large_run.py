@@ -106,7 +106,7 @@ class LargeRun:
         sample = replace(sample, seq=ProgramOrder.of(sample).index, inferred=untriable((*sample.inferred, *guesses)))
         turns = sum(census.turns for census in censuses)
         concatenated = len(logs) > 1 or (len(numbering.events) > 1 and turns < len(numbering.events))
-        outline = Outline(sample, numbering.missing, numbering.is_known, concatenated)
+        outline = Outline(sample, numbering.missing, numbering.is_known, concatenated, events=numbering.events)
         names = [Path(log.sample.path or "").name for log in logs]
         sources, first_row, positions = [], 0, iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):

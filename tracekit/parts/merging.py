@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import itemgetter
 
-from tracekit.base.statements import Assumed, Statement, Why, code_of
+from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
 from tracekit.base.words import listed
 from tracekit.parts.scratch import Block
 from tracekit.results import CheckResult, Verdict, Violation
@@ -37,6 +37,7 @@ class Merged:
     skipped: whether some part left out this optional check as too much work.
     parts: how many parts were judged.
     shown: the part with the first violation, if it was stored for a report.
+    stands: whether some violation stands even if the parts assume different things.
     """
 
     sums: CheckResult = field(default_factory=lambda: CheckResult(applicable=False))
@@ -46,14 +47,17 @@ class Merged:
     skipped: bool = False
     parts: int = 0
     shown: Block | None = None
+    stands: bool = False
 
     @classmethod
-    def of(cls, result: CheckResult, moments: list[int], agree: Collection[Assumed]) -> Merged:
-        """The findings of one part."""
+    def of(cls, result: CheckResult, moments: list[int], agree: Collection[Assumed], contingent: Collection[str] = ()) -> Merged:
+        """The findings of one part. For the last parameters, see `Cut`."""
         held = result.verdict is Verdict.HOLDS
-        by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code) for code in agree}
-        assumed = {code: [statements] for code, statements in by_code.items() if held or statements}
-        return cls(result, moments, held, assumed, parts=1)
+        counts = held or bool(contingent and result.violations)
+        by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s)) for code in agree}
+        assumed = {code: [statements] for code, statements in by_code.items() if counts or statements}
+        stands = any(violation.anomaly not in contingent for violation in result.violations)
+        return cls(result, moments, held, assumed, parts=1, stands=stands)
 
     def add(self, other: Merged, listed_at_most: int) -> list[Violation]:
         """Adds the findings of more parts. Returns their violations that were not known yet."""
@@ -86,6 +90,7 @@ class Merged:
             self.skipped or other.skipped,
             self.parts + other.parts,
         )
+        self.stands |= other.stands
         return [violation for _, violation in fresh]
 
     def doubt(self, reason: Statement, *steps: str) -> None:
@@ -108,7 +113,9 @@ class Merged:
             reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
             result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
         for choices in self.assumed.values():
-            if len(choices) > 1 and not result.violations:
+            if len(choices) > 1 and not (result.violations and self.stands):
+                suspected = result.violations[:1] or result.suspected
+                result = replace(result, violations=(), violations_total=0, suspected=suspected)
                 statements = [statement for choice in choices for statement in choice]
                 what = listed(list(dict.fromkeys(map(_choice, statements))))
                 why = Statement(Why.AMBIGUOUS, f"the parts of the run hold under different assumptions: {what}")
@@ -124,7 +131,8 @@ def _added(first: Mapping[str, int], second: Mapping[str, int]) -> Counter[str]:
 
 
 def _choice(statement: str) -> str:
-    return statement.chosen if isinstance(statement, Guess) else statement
+    """What parts must agree on. The fact ``choice`` leaves out the evidence, and is empty if nothing was chosen."""
+    return statement.chosen if isinstance(statement, Guess) else str(facts_of(statement).get("choice", statement))
 
 
 def _few(first: Sequence[str], second: Sequence[str]) -> tuple[str, ...]:

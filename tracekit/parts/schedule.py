@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from math import ceil
 
 from tracekit.base.immutable import immutable
@@ -25,6 +26,7 @@ from tracekit.parts.large_run import LargeRun
 from tracekit.parts.merging import Merged
 from tracekit.parts.ordering import consistent_pieces, in_time
 from tracekit.parts.scratch import Block, Scratch
+from tracekit.parts.traffic import BY_ID, Traffic, traffic_of
 from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Cutting, Verdict
 from tracekit.trace.memory import BASE
@@ -87,6 +89,7 @@ class Schedule:
                     if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
                         together.setdefault(cuts[0], []).append(name)
                 self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
+                self._allow_for_lost_sends(together)
                 done = {name for some in together.values() for name in some}
                 untried = {name: cuts[1:] if name in done else cuts for name, cuts in untried.items()}
         except KeyboardInterrupt:
@@ -197,11 +200,38 @@ class Schedule:
         self.place.progress("checking in time", 0, self.run.events)
         task = (self.run, windows, self.job, self.sizes, self.place.scratch, progress)
         windows = next(self.place.engine.starmap(_judge_in_time, [task]))
+        for one in windows:
+            if one.ids.may_repeat and not one.stopped:
+                one.confirm_ids(self._traffic.ids)
         for cut, one in zip(cuts, windows, strict=True):
             findings = {name: one.findings.get(name, Merged()) for name in one.names}
             self._record(cut, findings, max(merged.parts for merged in findings.values()), one.largest)
         for one in windows:
             _pass_on_interruption(one.findings)
+
+    @cached_property
+    def _traffic(self) -> Traffic:
+        deal, parts = self.deal(BY_ID)
+        traffic = sum(self.place.tasks("comparing ids", traffic_of, [(one, self.job) for one in parts]), Traffic())
+        self.place.scratch.remove(deal.blocks)
+        return traffic
+
+    def _allow_for_lost_sends(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
+        """Judges violated checks again if messages in other parts show that the recording lacks events."""
+        before = self.job.outline
+        for cut, names in cuts.items():
+            violated = [name for name in names if name in self.results and self.results[name].violations]
+            if not (violated and cut.needs_all_sends and "message" in before.sample):
+                continue
+            is_cut = self._traffic.received_early and not before.sample.complete
+            if (self._traffic.lost_send and not before.lost_send) or (is_cut and not before.concatenated):
+                outline = replace(before, lost_send=self._traffic.lost_send, concatenated=before.concatenated or is_cut)
+                self.job, done = replace(self.job, outline=outline), len(self.cuts)
+                for name in violated:
+                    del self.results[name]
+                    self.shown.pop(name, None)
+                self._in_windows({cut: violated}) if isinstance(cut, InTime) else self._in_buckets(cut, violated)
+                del self.cuts[done:]
 
     def _record(self, cut: Cut, findings: Findings, parts: int, largest: int) -> None:
         judged = []

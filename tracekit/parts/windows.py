@@ -19,6 +19,7 @@ from tracekit.parts.cut import Carry, InTime, Window
 from tracekit.parts.judging import Findings, Job, add_findings, collect_garbage, findings_of, judge
 from tracekit.parts.merging import Merged, identity
 from tracekit.parts.rows import LOST, as_part, compacted, conform, stack, where, with_columns, without_columns
+from tracekit.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
@@ -43,6 +44,7 @@ class Windows:
     stopped: whether later rows can no longer be judged. The findings say why.
     largest: the number of events in the largest window.
     last_seq: by process, the `seq` of its latest row.
+    ids: what is known of the message ids that have been forgotten.
     """
 
     cut: InTime
@@ -55,6 +57,7 @@ class Windows:
     stopped: bool = False
     largest: int = 0
     last_seq: dict[str, int] = field(default_factory=dict)
+    ids: SentIds = field(default_factory=SentIds)
 
     def feed(self, piece: Trace, job: Job, final: bool) -> list[Violation]:
         """Judges the next rows of the run, and returns the violations that are new.
@@ -79,6 +82,19 @@ class Windows:
         self.stopped, self.kept = True, None
         for name in self.names:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
+
+    def doubt_ids(self) -> None:
+        """Withdraws the verdicts so far, because a message id was used again."""
+        for merged in self.findings.values():
+            merged.excuse(REUSED_IDS)
+            merged.doubt(REUSED_IDS, "keep more events with --horizon")
+
+    def confirm_ids(self, distinct: int) -> None:
+        """Replaces the assumption that no id is used again, given how many distinct ones the run sends."""
+        for merged in self.findings.values():
+            merged.sums = replace(merged.sums, rests_on=tuple(one for one in merged.sums.rests_on if one != NEW_IDS))
+        if distinct != self.ids.count:
+            self.doubt_ids()
 
     def _follows(self, new: Trace) -> bool:
         """Whether each process goes on where it was. If not, the windows stop."""
@@ -105,7 +121,10 @@ class Windows:
             self.stop(Statement(Why.UNSUPPORTED, "a workload whose calls stand for transactions cannot be cut in time"))
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
-        carry = self.cut.carry(Window(execution, state == NEW, recent, self.forgot, final, state == SPARE))
+        window = Window(execution, state == NEW, recent, self.forgot, final, state == SPARE)
+        carry = self.cut.carry(window)
+        if self.cut.forgets_messages and self.ids.note(window, carry.keep):
+            self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
         deferred = np.isin(state, (SETTLED, SPARE)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
@@ -113,6 +132,8 @@ class Windows:
             for name in results:
                 if fnmatchcase(name, glob):
                     results[name] = _doubt_behind(results[name], execution.trace, behind, state == NEW)
+        if self.ids.may_repeat:
+            results = {name: replace(one, rests_on=(NEW_IDS, *one.rests_on)) for name, one in results.items()}
         findings = findings_of(execution.trace, results, self.names, self.cut, job)
         self._hand_on(rows, carry, still_open)
         return findings
@@ -148,17 +169,22 @@ class Windows:
         if (state == NEW).all():
             return judge(execution, job, self.names)
         kept = where(rows, state != NEW)
-        before = judge(self._execution(kept, job, False), job, self.names)
+        before = self._judge_kept(kept, job)
         most = max((result.violations_total for result in before.values()), default=0)
         if most:  # The new violations must not be crowded out.
             job = replace(job, options=replace(job.options, listed=min(MAX_LISTED, most + job.options.listed)))
             execution.options = job.options
-            before = judge(self._execution(kept, job, False), job, self.names) if _some_unlisted(before) else before
+            before = self._judge_kept(kept, job) if _some_unlisted(before) else before
         settled = np.isin(state, (SETTLED, SPARE))
         return {
             name: self._subtract(name, result, before.get(name, CheckResult()), execution.trace, settled)
             for name, result in judge(execution, job, self.names).items()
         }
+
+    def _judge_kept(self, kept: Trace, job: Job) -> dict[str, CheckResult]:
+        execution = self._execution(kept, job, False)
+        execution.deferred = np.ones(len(execution.trace), np.bool_)
+        return judge(execution, job, self.names)
 
     def _subtract(self, name: str, result: CheckResult, before: CheckResult, part: Trace, settled: Bool) -> CheckResult:
         examined = {unit: max(0, number - before.examined.get(unit, 0)) for unit, number in result.examined.items()}

@@ -54,6 +54,15 @@ def without_gaps(trace: Trace) -> Trace:
     return replace(trace, complete=True, run=replace(trace.run, coverage={}), outline=outline)
 
 
+def whole_run(execution: Execution) -> Execution:
+    """The execution itself, or that of the run's sample if it is a part. Ask it what the run records at all."""
+    return execution if execution.trace.outline is None else execution.derive(_of_sample)
+
+
+def _of_sample(execution: Execution) -> Execution:
+    return Execution(replace(execution.trace.whole, outline=None), execution.options)
+
+
 class Gaps:
     """The facts about what a recording lacks. Get them with ``execution.derive(Gaps)``.
 
@@ -209,6 +218,8 @@ class Gaps:
         The sender is not declared whole, and its earlier and later messages of that name do have their sends.
         """
         trace, messages = self.trace, self.execution.messages
+        if trace.outline and trace.outline.lost_send:
+            return trace.outline.lost_send
         peer, names = trace.get("peer"), trace.get("name")
         if peer is None or not len(messages.orphans):
             return None
@@ -282,7 +293,8 @@ class DeclaredWhole:
         return self.gaps.skipped(lambda field: field in MATCHING_FIELDS) or self.gaps.unmarked_file
 
     def _log_gap(self, process: int) -> Statement | None:
-        rows = self.execution.program_order.of_process(process) if process >= 0 else ()
+        run, outline = whole_run(self.execution), self.trace.outline
+        rows = run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
         if not len(rows):
             return _missing("nothing is recorded of its process")
         name = self.trace.processes[process]
@@ -292,19 +304,25 @@ class DeclaredWhole:
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):
             return _missing(f"events before {self.trace.event(int(jumps[0]))} are not recorded (gaps in seq)")
-        if (self._own_clock[rows] > np.arange(len(rows)) + 1).any():
+        if outline and name in outline.missing:
+            return _missing(f"some events of {name} are not recorded (gaps in seq)")
+        recorded = outline.events.get(name, np.inf) if outline else np.arange(len(rows)) + 1
+        if (self._own_clock[rows] > recorded).any():
             return _missing(f"the vector clock of {name} counts events that are not recorded")
         return None
 
     @cached_property
     def _own_clock(self) -> Int64:
-        return own_components(self.trace)
+        return own_components(self.trace.whole)
 
     def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
         trace, names, who = self.trace, self.trace.get("name"), self.trace.processes[process]
         if names is None or name < 0:
             return _missing(f"{who} may leave out some sort of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
+            return None
+        whole = trace.whole
+        if whole is not trace and (whole.named(names.text(name)) & whole.is_kind(kind))[whole.process == process].any():
             return None
         return _missing(f"{who} records no {kind.label} of {names.text(name)}")
 
@@ -451,7 +469,7 @@ def earlier_receipts(execution: Execution) -> Statement | None:
 
     None if every receipt appears to be recorded, or if the channels are declared to deliver each message once.
     """
-    gaps, nameless = execution.derive(Gaps), execution.messages.nameless[1]
+    gaps, nameless = execution.derive(Gaps), whole_run(execution).messages.nameless[1]
     if execution.trace.run.channels.get("reliable"):
         return None
     if skipped := gaps.skipped(lambda field: field in ("message", "seq")):

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.words import count
+from tracekit.base.statements import Statement
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
@@ -186,6 +187,9 @@ class Outline:
     closes_gaps: whether the gaps that a cut leaves in `seq` can be told from those of the recording.
     concatenated: whether the run's rows are one log after another.
     clocks_differ: whether messages may show that the processes do not share a clock.
+    events: by process, how many events it has. It is empty while the run goes on.
+    by_column: whether other parts have events of the same period, so that messages may order more than the part shows.
+    lost_send: describes a receive in some part whose send is missing or not unique, once that has been looked for.
     """
 
     sample: Trace
@@ -193,6 +197,9 @@ class Outline:
     closes_gaps: bool = True
     concatenated: bool = False
     clocks_differ: bool = False
+    events: Mapping[str, int] = field(default_factory=dict, kw_only=True)
+    by_column: bool = field(default=False, kw_only=True)
+    lost_send: Statement | None = field(default=None, kw_only=True)
 
 
 @dataclass(frozen=True, eq=False)

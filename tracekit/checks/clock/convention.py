@@ -38,6 +38,7 @@ class Convention:
     words: the convention in words, with the evidence unless it is the textbook one.
     textbook: whether every event ticks without exception, so that nothing had to be inferred.
     doubts: what could not be decided.
+    choice: which events may keep the clock, without the evidence. It is empty if all tick.
     """
 
     must: Bool
@@ -45,6 +46,7 @@ class Convention:
     words: str
     textbook: bool
     doubts: tuple[Statement, ...]
+    choice: str = ""
 
     @classmethod
     def of(cls, counts: Int64, whole: bool) -> Convention:
@@ -81,4 +83,6 @@ class Convention:
             words += f" (inferred: {', '.join(odd)})"
         if unsure:
             words = "; ".join([*still, f"whether {' and '.join(unsure)} tick is undecided"])
-        return cls(must[CLASS_OF], may[CLASS_OF], words, not (still or odd or unsure), tuple(doubts))
+        choices = [f"{plural(CLASSES[code])} do not tick" for code in np.flatnonzero(~may)]
+        choice = "; ".join([*choices, *(f"{name} may not tick" for name in unsure)])
+        return cls(must[CLASS_OF], may[CLASS_OF], words, not (still or odd or unsure), tuple(doubts), choice)

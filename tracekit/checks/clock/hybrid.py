@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.clock.convention import CLASS_OF, CLASSES, Convention, is_convention
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
@@ -58,8 +58,8 @@ class HybridClocks(LogicalClocks):
         assert physical is not None and logical is not None, "the analysis asked for the columns"
         self.halves = int((physical.present != logical.present).sum())
         self.physical, self.logical, both = physical.values, logical.values, physical.present & logical.present
-        zero = (self.physical == 0) & (self.logical == 0)
-        self.timed = timed = Timed.known(execution, both, self.physical, zero)
+        self.clock, self.zero = self.physical, both & (self.physical == 0) & (self.logical == 0)
+        self.timed = timed = Timed.known(execution, both, self.physical, self.zero)
         self.cause = largest_causes(execution.happens_before, self.physical, self.logical, timed.present)
         send_of = self.messages.send_of
         self.bound = timed.next & ((send_of < 0) | timed.present[send_of]) & ~may_have_learned(execution)
@@ -100,7 +100,8 @@ class HybridClocks(LogicalClocks):
         follow, broke = (int((judged & (errors == e)).sum()) for e in (HybridError.NONE, HybridError.WRONG_COUNT))
         if broke == 0 or is_convention(follow, broke):
             return True, []
-        return False, [f"c is not judged: {broke:,} of {follow + broke:,} events count otherwise than in the paper"]
+        words = f"c is not judged: {broke:,} of {follow + broke:,} events count otherwise than in the paper"
+        return False, [Statement(Assumed.CONVENTION, words, choice="c is not judged")]
 
     def judge(self) -> Errors:
         """Compares each event with its largest cause. O(n)."""
@@ -245,8 +246,9 @@ def follows_readings(
     remarks = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
     excused = int(broke[~exact].sum())
     if excused:
-        remarks.append(
+        words = (
             f"at {excused:,} events l is not time_ns, and is not judged by it: that reading may have been taken at "
             "another moment than the one that the clock used"
         )
+        remarks.append(Statement(Assumed.CONVENTION, words, choice="l is not always time_ns" if best == 1 else ""))
     return readable & exact[process], remarks

@@ -42,8 +42,8 @@ class LamportClocks(CountingClocks):
         super().__init__(execution)
         column = self.trace.get("lamport")
         assert column is not None, "asked only where they are recorded"
-        self.clock = column.values
-        self.timed = Timed.known(execution, column.present, self.clock, self.clock == 0)
+        self.clock, self.zero = column.values, column.present & (column.values == 0)
+        self.timed = Timed.known(execution, column.present, self.clock, self.zero)
         self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole)
 
     def judge(self) -> Errors:

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, difference, order_by
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
 from tracekit.checks.clock.timed import Timed
@@ -42,6 +42,8 @@ ANOMALIES = {
     AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it heard of"),
 }
 """By error code, the name of the anomaly and the rule that it breaks."""
+BY_CONVENTION = tuple(ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD))
+"""The anomalies that another convention would allow."""
 DECLARE = "; if all were, declare it (--complete, or `coverage` in tracekit.run)"
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
@@ -182,6 +184,10 @@ class LogicalClocks(RowView):
 
     timed: Timed
     convention: Convention
+    clock: Int64
+    """Shape (n,): the count at each event, or the physical part of a hybrid timestamp."""
+    zero: Bool
+    """Shape (n,): the timestamps that are zero, which may mean that there is none."""
     witnesses: tuple[type[CountingClocks], ...] = ()
     """Other clocks that would have counted unrecorded events."""
     begun_before: Int64 = np.empty(0, np.int64)
@@ -221,6 +227,8 @@ class LogicalClocks(RowView):
         """The rows that follow a gap in `seq`, at processes that are declared whole or at those that are not."""
         rows = self.execution.derive(Gaps).rows_after_gap
         rows = rows[self.execution.program_order.index[rows] > 0]
+        if self.execution.deferred is not None:  # An earlier window had the events before these.
+            rows = rows[~self.execution.deferred[rows]]
         chosen: Int64 = rows[self.declared_whole(rows) == declared_whole]
         return chosen
 
@@ -272,12 +280,13 @@ class LogicalClocks(RowView):
         compared = self.compared or causes or any(other.examined for other in others)
         for other in others:
             facts |= other.facts
-        assumed = self.inferences if self.convention.textbook else (self.convention.words, *self.inferences)
+        ticks = Statement(Assumed.CONVENTION, self.convention.words, choice=self.convention.choice)
+        assumed = self.inferences if self.convention.textbook else (ticks, *self.inferences)
         return together(
             self, "event", own, *others, examined=count if compared else 0, facts=facts,
             method="; ".join(["local: previous event and send", self.convention.words, *self.inferences]),
             reasons=(*self.convention.doubts, *reasons), remark="".join(other.remark for other in others),
-            rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}") for words in assumed),
+            rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words)) for words in assumed),
         )  # fmt: skip
 
     def describe(self, number: int) -> Violation:
@@ -328,11 +337,9 @@ class CountingClocks(LogicalClocks):
     Attributes
     ----------
     name: the column.
-    clock: shape (n,): the count at each event.
     """
 
     name: str
-    clock: Int64
 
     @classmethod
     def recorded(cls, execution: Execution) -> bool:

@@ -14,6 +14,7 @@ from tracekit.checks.clock.convention import is_convention
 from tracekit.execution import Execution, transient
 from tracekit.kernels.engine import kernels
 from tracekit.order.program import ProgramOrder
+from tracekit.rules.gaps import whole_run
 from tracekit.trace.schema import Kind
 
 
@@ -88,7 +89,8 @@ def _every_event(execution: Execution) -> Timed:
 def may_have_learned(execution: Execution) -> Bool:
     """Shape (n,): events that may have received a message whose send is unknown."""
     trace, messages = execution.trace, execution.messages
-    if not len(messages.sends) and not (messages.send_of >= 0).any():
+    sends = len(messages.sends) or len(whole_run(execution).messages.sends)
+    if not sends and not (messages.send_of >= 0).any():
         return np.ones(len(trace), np.bool_)
     learned: Bool = (trace.kind == Kind.RECEIVE) & (messages.send_of < 0)
     learned[messages.uncertain] = True  # A later copy may carry more than the earliest one.
@@ -104,6 +106,15 @@ def _absent_zeros(timed: Timed, clock: Int64, zero: Bool, process: NDArray[np.in
     none = np.zeros(len(clock), np.bool_)
     if not zero.any():
         return none
+    _, left, right = zeros_between(timed, zero, process)
+    # Consecutive zeros count once, because a clock that was reset may stay at zero for a long time.
+    resumed = len(unique(left[clock[right] >= clock[left]]))
+    lost = len(unique(left[clock[right] < clock[left]]))
+    return zero & timed.present if is_convention(resumed, lost) else none
+
+
+def zeros_between(timed: Timed, zero: Bool, process: NDArray[np.int32]) -> tuple[Int64, Int64, Int64]:
+    """The rows of the zeros that lie between other timestamps of their process, and the rows of those two."""
     rows = timed.rows
     is_zero = zero[rows]
     zeros, others = np.flatnonzero(is_zero), np.flatnonzero(~is_zero)
@@ -112,7 +123,4 @@ def _absent_zeros(timed: Timed, clock: Int64, zero: Bool, process: NDArray[np.in
     at, after = rows[zeros[inside]], after[inside]
     left, right = rows[others[after - 1]], rows[others[after]]
     same = (process[left] == process[at]) & (process[right] == process[at])
-    # Consecutive zeros count once, because a clock that was reset may stay at zero for a long time.
-    resumed = len(unique(left[same & (clock[right] >= clock[left])]))
-    lost = len(unique(left[same & (clock[right] < clock[left])]))
-    return zero & timed.present if is_convention(resumed, lost) else none
+    return at[same], left[same], right[same]

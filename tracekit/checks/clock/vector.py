@@ -84,7 +84,8 @@ class VectorClocks(CountingClocks):
             ),
             slices(len(trace)),
         )
-        self.timed = Timed.known(execution, present, self.clock, self._all_zero(present & (self.clock == 0)))
+        self.zero = self._all_zero(present & (self.clock == 0))
+        self.timed = Timed.known(execution, present, self.clock, self.zero)
         self.convention = Convention.of(self.ticks(np.empty(0, np.int64), tick=1), self.whole)
         self.begun_before = self.timed.first[self.clock[self.timed.first] > STARTED + 1]
         self.learned = may_have_learned(execution)

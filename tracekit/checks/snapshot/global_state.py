@@ -134,9 +134,8 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
 def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[Statement]:
     """Why the snapshots cannot be judged in full."""
     if not len(whole):
-        yield Statement(
-            Why.EVENTS_MISSING, "no snapshot is complete: each lacks the state of a process or of a channel"
-        )
+        code = Why.EVENTS_MISSING if s.trace.outline is None else Why.NOTHING_EXAMINED  # Another part may have one.
+        yield Statement(code, "no snapshot is complete: each lacks the state of a process or of a channel")
     amounts, states = s.execution.derive(Amounts), c.channel_recorded[c.channel_recorded < UNRECORDED]
     totals, stated = amounts.totals, amounts.recorded[1]
     summed = stated[states] & amounts.is_carried.all() & isin(s.coded("snapshot.id")[states], s.marked)
