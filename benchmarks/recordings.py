@@ -13,6 +13,7 @@ import subprocess
 import sys
 import zlib
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -24,11 +25,17 @@ import pyarrow.parquet as pq
 from benchmarks import etcd
 from benchmarks.workloads import WORKLOADS
 
+ROW_GROUP = 1 << 20
+
 
 def write(path: Path, table: pa.Table, processes: list[str] | None = None) -> None:
     """Writes a table as a complete trace."""
+    pq.write_table(_complete(table, processes), path, compression="zstd", row_group_size=ROW_GROUP)
+
+
+def _complete(table: pa.Table, processes: list[str] | None) -> pa.Table:
     metadata = {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.processes": json.dumps(processes or [])}
-    pq.write_table(table.replace_schema_metadata(metadata), path, compression="zstd", row_group_size=1 << 20)
+    return table.replace_schema_metadata(metadata)
 
 
 def crowd(path: Path, n: int, processes: int) -> None:
@@ -47,52 +54,73 @@ def crowd(path: Path, n: int, processes: int) -> None:
     write(path, pa.table(columns).take(np.argsort(times, kind="stable")))
 
 
-def _exchange(draws: Any, events: Any, vectors: Any, waiting: Any) -> None:
-    """A kernel. Each row of `draws` has a process, a peer and a number below 10; `events` gets the other columns."""
-    last, size = np.full(len(waiting), -1), np.zeros(len(waiting), np.int64)
+def _exchange(draws: Any, first: int, broken: int, events: Any, vectors: Any, now: Any, size: Any, waiting: Any) -> int:
+    """A kernel. Each row of `draws` has a process, a peer and a number below 10; `events` gets the other columns.
+
+    now, waiting: the vector and the Lamport time of each process, and of each message that waits for one, with its id.
+    broken: the first receive from this event on that brings news fails to merge it. Returns it, or -1 afterwards.
+    """
+    wide = len(now)
     for i in range(len(draws)):
         process, peer, chance = draws[i, 0], draws[i, 1], draws[i, 2]
-        sent, events[MESSAGE, i] = -1, -1
+        events[MESSAGE, i] = -1
         if chance < 3 and size[process] > 0:
             size[process] -= 1
-            sent = waiting[process, size[process]]
-            events[KIND, i], events[MESSAGE, i] = 2, sent
-        elif chance >= 7:
-            events[KIND, i], events[MESSAGE, i] = 1, i
-            if size[peer] < waiting.shape[1]:
-                waiting[peer, size[peer]] = i
+            sent = process * QUEUE + size[process]
+            events[KIND, i], events[MESSAGE, i] = 2, waiting[sent, wide + 1]
+            for other in range(wide + 1):
+                if 0 <= broken <= first + i and other < wide and waiting[sent, other] > now[process, other]:
+                    broken = -1
+                else:
+                    now[process, other] = max(now[process, other], waiting[sent, other])
+        now[process, process] += 1
+        now[process, wide] += 1
+        events[LAMPORT, i] = now[process, wide]
+        for other in range(wide):
+            vectors[i, other] = now[process, other]
+        if chance >= 7:
+            events[KIND, i], events[MESSAGE, i] = 1, first + i
+            if size[peer] < QUEUE:
+                for other in range(wide + 1):
+                    waiting[peer * QUEUE + size[peer], other] = now[process, other]
+                waiting[peer * QUEUE + size[peer], wide + 1] = first + i
                 size[peer] += 1
-        for cause in (last[process], sent):
-            if cause >= 0:
-                events[LAMPORT, i] = max(events[LAMPORT, i], events[LAMPORT, cause])
-                for other in range(len(waiting)):
-                    vectors[i, other] = max(vectors[i, other], vectors[cause, other])
-        events[LAMPORT, i] += 1
-        vectors[i, process] += 1
-        last[process] = i
+    return broken
 
 
 KIND, MESSAGE, LAMPORT = range(3)
+QUEUE = 64
+"""How many messages can wait for a process. Further ones are lost."""
 
 
-def clocks(path: Path, n: int, processes: int) -> None:
-    """Messages with Lamport and vector timestamps. Three in ten events are sends."""
+def clocks(path: Path, n: int, processes: int, broken: bool = False) -> None:
+    """Messages with Lamport and vector timestamps. Three in ten events are sends. It takes little memory.
+
+    broken: after nine tenths of the run, one receive fails to merge one component of its message's vector.
+    """
     from tracekit.kernels.engine import Kernels
 
-    draws = np.random.default_rng(1).integers(0, (processes, processes, 10), (n, 3), np.int32)
-    events, vectors = np.zeros((3, n), np.int64), np.zeros((n, processes), np.int64)
-    Kernels(sys.modules[__name__], n)._exchange(draws, events, vectors, np.zeros((processes, 64), np.int64))
-    process, kind, message, lamport = draws[:, 0], events[KIND].astype(np.int8), events[MESSAGE], events[LAMPORT]
-    names = [f"n{i}" for i in range(processes)]
-    offsets = pa.array(np.arange(n + 1, dtype=np.int32) * processes)
-    columns = {
-        "process": pa.DictionaryArray.from_arrays(pa.array(process), names),
-        "kind": pa.DictionaryArray.from_arrays(pa.array(kind), ["internal", "send", "receive"]),
-        "message": pa.array(message, mask=message < 0),
-        "lamport": pa.array(lamport),
-        "vclock": pa.ListArray.from_arrays(offsets, pa.array(vectors.ravel())),
-    }
-    write(path, pa.table(columns), names)
+    draw, names, bug = np.random.default_rng(1), [f"n{i}" for i in range(processes)], n * 9 // 10 if broken else -1
+    shapes = ((processes, processes + 1), (processes,), (processes * QUEUE, processes + 2))
+    state, exchange = [np.zeros(shape, np.int64) for shape in shapes], Kernels(sys.modules[__name__], n)._exchange
+    with ExitStack() as stack:
+        writer = None
+        for first in range(0, n, ROW_GROUP):
+            rows = min(ROW_GROUP, n - first)
+            draws = draw.integers(0, (processes, processes, 10), (rows, 3), np.int32)
+            events, vectors = np.zeros((3, rows), np.int64), np.zeros((rows, processes), np.int64)
+            bug = int(exchange(draws, first, bug, events, vectors, *state))
+            offsets = pa.array(np.arange(rows + 1, dtype=np.int32) * processes)
+            columns = {
+                "process": pa.DictionaryArray.from_arrays(pa.array(draws[:, 0]), names),
+                "kind": pa.DictionaryArray.from_arrays(events[KIND].astype(np.int8), ["internal", "send", "receive"]),
+                "message": pa.array(events[MESSAGE], mask=events[MESSAGE] < 0),
+                "lamport": pa.array(events[LAMPORT]),
+                "vclock": pa.ListArray.from_arrays(offsets, pa.array(vectors.ravel())),
+            }
+            table = _complete(pa.table(columns), names)
+            writer = writer or stack.enter_context(pq.ParquetWriter(path, table.schema, compression="zstd"))
+            writer.write_table(table, ROW_GROUP)
 
 
 def simulated(path: Path, n: int) -> None:
@@ -170,6 +198,8 @@ MILLION = 1_000_000
 RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "crowd.parquet": (partial(crowd, processes=100_000), MILLION),
     "clocks.parquet": (partial(clocks, processes=10), 10 * MILLION),
+    "clocks-large.parquet": (partial(clocks, processes=16), 100 * MILLION),
+    "clocks-large-broken.parquet": (partial(clocks, processes=16, broken=True), 100 * MILLION),
     "raft.parquet": (simulated, 42_700),
     "raft-small.parquet": (simulated, 1_850),
     "raft-tiny.parquet": (simulated, 370),

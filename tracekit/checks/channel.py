@@ -285,7 +285,9 @@ def _fifo_declared(execution: Execution) -> bool:
 )  # fmt: skip
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""
-    if c.messages.origin is Origin.MATCHED or not (len(c.messages.receives) or len(whole_run(c.execution).messages.receives)):
+    if c.messages.origin is Origin.MATCHED or not (
+        len(c.messages.receives) or len(whole_run(c.execution).messages.receives)
+    ):
         return Finding(
             0,
             reasons=(

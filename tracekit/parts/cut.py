@@ -58,7 +58,7 @@ class Cut:
     proves: if not, the cut can find violations, but cannot show that a check holds.
     agree: the assumptions that all parts must share, or else their results cannot be added up.
     contingent: the anomalies that are violations only if the parts agree.
-    needs_all_sends: whether a send that is missing anywhere in the run casts doubt on a violation (`Outline.lost_send`).
+    needs_all_sends: whether a send that is missing in any part casts doubt on a violation (`Outline.lost_send`).
     """
 
     name: str

@@ -50,7 +50,9 @@ class Merged:
     stands: bool = False
 
     @classmethod
-    def of(cls, result: CheckResult, moments: list[int], agree: Collection[Assumed], contingent: Collection[str] = ()) -> Merged:
+    def of(
+        cls, result: CheckResult, moments: list[int], agree: Collection[Assumed], contingent: Collection[str] = ()
+    ) -> Merged:
         """The findings of one part. For the last parameters, see `Cut`."""
         held = result.verdict is Verdict.HOLDS
         counts = held or bool(contingent and result.violations)

@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.words import count
 from tracekit.base.statements import Statement
+from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading

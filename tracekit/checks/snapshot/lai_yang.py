@@ -72,8 +72,10 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     process, arrived = s.running_max(turned), sent.received < UNRECORDED
     sender = np.where(sent.stray, color, process[sent.at])
     receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
-    if (deferred := s.execution.deferred) is not None:  # Its receiver may record its state in the next window.
-        receiver = np.where(deferred[s.rows[sent.end]], color, receiver)
+    if (deferred := s.execution.deferred) is not None:  # A state may be recorded in an earlier or a later window.
+        earlier = color < (states.snapshot.min() if len(states) else 0)
+        sender = np.where(earlier & (sender == 0), color, sender)
+        receiver = np.where(earlier | deferred[s.rows[sent.end]], color, receiver)
 
     def rule(anomaly: str, broken: Bool, snapshot: Int64, sentence: str, shown: str, absent: str = "") -> Finding:
         number = np.flatnonzero(broken & (color >= 0) & (sent.sender >= 0) & (sent.receiver >= 0))

@@ -6,11 +6,11 @@ from collections.abc import Callable, Collection
 from fnmatch import fnmatchcase
 
 import numpy as np
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.execution import Execution
 from tracekit.parts.cut import SHARED, UNREAD, Labels, labels_of
+from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -53,7 +53,7 @@ def of_domain(domain: str) -> Rows:
     def choose(piece: Trace) -> Bool:
         chosen = having(piece, *(name for name in piece.columns if name.startswith(f"{domain}.")))
         if (names := piece.get("name")) is not None and names.texts is not None:
-            ours = pc.starts_with(names.texts, f"{domain}.").to_numpy(zero_copy_only=False)
+            ours = matching(names.texts, rf"^{domain}\.")
             chosen |= np.append(ours, False)[names.values]
         return chosen | stops(piece) | piece.is_kind(Kind.FAULT)
 

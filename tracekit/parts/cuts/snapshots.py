@@ -76,7 +76,12 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
     declares = having(trace, "snapshot.outgoing") & bool(len(old))
     sender, receiver = s.declared
     undeclared = ~isin(sent.sender * len(s.names) + sent.receiver, sender * len(s.names) + receiver)
-    return reused | declares | mask(window, s.rows[sent.end[undeclared & bool(len(old))]])
+    # Colours below the first snapshot are taken for those of forgotten ones.
+    records = np.where(trace.named(RECORD), number, UNRECORDED)
+    first = int(records.min(initial=UNRECORDED))
+    skipped = (s.colors > 0) & (s.colors < first) & bool((window.new & (records == first)).any() and first < UNRECORDED)
+    unclear = (undeclared & bool(len(old))) | (skipped & window.new[s.rows[sent.at]] & (s.colors > old.max(initial=0)))
+    return reused | declares | mask(window, s.rows[sent.end[unclear]])
 
 
 FIELDS = columns("snapshot.*")
