@@ -17,7 +17,7 @@ from reference_impls.runtime.simulator import Host, Simulator
 class Cluster:
     """One simulated run. It is the `World` of its nemesis and the `Stage` of its workload; see `world.py`."""
 
-    def __init__(self, plan: Plan) -> None:
+    def __init__(self, plan: Plan, recording: Recording | None = None) -> None:
         self.plan = plan
         self.simulation = plan.simulation
         self.nodes: Sequence[str] = plan.nodes
@@ -25,7 +25,7 @@ class Cluster:
         network = NETWORKS[plan.simulation.network](plan.random("network"))
         self.network = plan.design.scheduler(plan.simulation, network)
         self.network.fifo = plan.fifo
-        self.simulator = Simulator(self.network, Recording(), plan.design.domain)
+        self.simulator = Simulator(self.network, Recording() if recording is None else recording, plan.design.domain)
         self.workload = plan.make_workload()
         self.simulator.on_done = lambda host: self.workload.ended(host.name)
         self.simulator.on_completed = self.workload.completed
