@@ -115,6 +115,7 @@ class Window:
     forgot: whether earlier windows have dropped rows.
     final: whether the run ends here.
     spare: the rows that earlier windows handed on as `Carry.spare`.
+    horizon: how far the user wants windows to look back, in events.
     """
 
     execution: Execution
@@ -123,6 +124,7 @@ class Window:
     forgot: bool
     final: bool
     spare: Bool
+    horizon: int
 
 
 @immutable
@@ -137,12 +139,16 @@ class Carry:
         checks unknown, and a violation at it does not count.
     spare: kept rows that may explain a later event, but may also have had their effect already. They are consulted
         only if there is a violation without them. If they explain it, the result is unknown.
+    blank: by column of single values, the kept rows that lose their value, because it would mislead out of context.
+    retract: by a glob of checks, the old rows whose violations the new rows may explain; None for all earlier ones.
     """
 
     keep: Bool
     open: Bool | None = None
     behind: Mapping[str, Bool] = field(default_factory=dict)
     spare: Bool | None = None
+    blank: Mapping[str, Bool] = field(default_factory=dict)
+    retract: Mapping[str, Bool | None] = field(default_factory=dict)
 
 
 @immutable
