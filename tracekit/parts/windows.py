@@ -121,7 +121,7 @@ class Windows:
             self.stop(Statement(Why.UNSUPPORTED, "a workload whose calls stand for transactions cannot be cut in time"))
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
-        window = Window(execution, state == NEW, recent, self.forgot, final, state == SPARE)
+        window = Window(execution, state == NEW, recent, self.forgot, final, state == SPARE, self.horizon)
         carry = self.cut.carry(window)
         if self.cut.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
