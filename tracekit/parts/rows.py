@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -34,6 +34,16 @@ def with_columns(trace: Trace, **columns: AnyColumn) -> Trace:
 def without_columns(trace: Trace, names: Collection[str]) -> Trace:
     """Returns the trace without some columns."""
     return replace(trace, columns={name: column for name, column in trace.columns.items() if name not in names})
+
+
+def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
+    """Returns the trace without the values of some columns in some rows."""
+    columns = {}
+    for name, rows in blank.items():
+        if (column := trace.get(name)) is not None and rows.any():
+            values = column.values if column.texts is None else np.where(rows, np.int32(-1), column.values)
+            columns[name] = Column(values, column.present & ~rows, column.texts)
+    return with_columns(trace, **columns)
 
 
 def stack(traces: Sequence[Trace]) -> Trace:

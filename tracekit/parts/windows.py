@@ -18,7 +18,7 @@ from tracekit.execution import Execution
 from tracekit.parts.cut import Carry, InTime, Window
 from tracekit.parts.judging import Findings, Job, add_findings, collect_garbage, findings_of, judge
 from tracekit.parts.merging import Merged, identity
-from tracekit.parts.rows import LOST, as_part, compacted, conform, stack, where, with_columns, without_columns
+from tracekit.parts.rows import LOST, as_part, blanked, compacted, conform, stack, where, with_columns, without_columns
 from tracekit.parts.traffic import NEW_IDS, REUSED_IDS, SentIds
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import Column
@@ -134,9 +134,19 @@ class Windows:
                     results[name] = _doubt_behind(results[name], execution.trace, behind, state == NEW)
         if self.ids.may_repeat:
             results = {name: replace(one, rests_on=(NEW_IDS, *one.rests_on)) for name, one in results.items()}
+        self._retract(carry, execution.trace)
         findings = findings_of(execution.trace, results, self.names, self.cut, job)
         self._hand_on(rows, carry, still_open)
         return findings
+
+    def _retract(self, carry: Carry, part: Trace) -> None:
+        """Turns the violations of earlier windows into suspects, if this window may explain them all."""
+        why = Statement(Why.OTHER_PART, "later events show that the recording is late or lacks something")
+        for glob, rows in carry.retract.items():
+            for name, merged in self.findings.items():
+                explained = (rows is None or rows[_rows_of(one, part)].any() for one in merged.sums.violations)
+                if fnmatchcase(name, glob) and all(explained):
+                    merged.excuse(why)
 
     def _execution(self, rows: Trace, job: Job, final: bool) -> Execution:
         """Only the last window may be quiescent."""
@@ -213,7 +223,8 @@ class Windows:
             self.stop(Statement(Why.MEMORY, why), "allow more with --max-memory")
             return
         state = np.select([spare | (_state(rows) == SPARE), still_open], [SPARE, OPEN], SETTLED)
-        self.kept = compacted(where(with_columns(rows, **{STATE: Column(state)}), keep))
+        handed = where(with_columns(rows, **{STATE: Column(state)}), keep)
+        self.kept = compacted(blanked(handed, {name: mask[keep] for name, mask in carry.blank.items()}))
         self.forgot = self.forgot or kept < len(rows)
 
 
