@@ -122,11 +122,15 @@ def _part(trace: Trace, rows: Int64) -> Trace:
     if "vclock" not in trace:
         codes, process = np.unique(process, return_inverse=True)
         processes = tuple(trace.processes[code] for code in codes.tolist())
-    return replace(
+    part = replace(
         trace, processes=processes, components=min(trace.components, len(processes)), columns=columns,
         process=process.astype(np.int32), seq=trace.seq[rows], kind=trace.kind[rows], kept=rows, fragment=None,
         run=replace(trace.run, n=None),  # The number of servers is not the size of a group.
     )  # fmt: skip
+    if trace.outline is None:
+        return part
+    # No cut divides a group, so its own rows show what it records.
+    return replace(part, outline=replace(trace.outline, sample=replace(part, outline=None)))
 
 
 def _compact(column: AnyColumn) -> AnyColumn:

@@ -238,9 +238,8 @@ class Logs:
         """Receipts of snapshots at processes that never record what a snapshot does to their log."""
         raft = self.raft
         installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
-        unrecorded: Bool = (
-            installs & ~raft.assumed_whole.records(raft.numbers("raft.snapshot_index") >= 1)[raft.process]
-        )
+        records = raft.records_in_run(lambda view: view.numbers("raft.snapshot_index") >= 1)
+        unrecorded: Bool = installs & ~records[raft.process]
         return unrecorded
 
     @cached_property
@@ -261,7 +260,7 @@ class Logs:
     @cached_property
     def _records(self) -> Bool:
         """By position, whether the process records log changes. Only then does a lack of them mean anything."""
-        return self.raft.assumed_whole.records(self.raft.numbers("raft.log_from") >= 1)[self.raft.process]
+        return self.raft.records_in_run(lambda raft: raft.numbers("raft.log_from") >= 1)[self.raft.process]
 
     @cached_property
     def _next_confirmation(self) -> Int64:
@@ -272,7 +271,7 @@ class Logs:
         raft, count, confirms = self.raft, len(self.log), np.full(len(self.log), -2, np.int8)
         confirms[self.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
-        lacking = self._ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
+        lacking = self.ahead | ((self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log)))
         # Entries that arrive at an event which states the end of the stored log were not there before.
         arriving = raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
         confirms[lacking & ~arriving] = -1
@@ -296,6 +295,11 @@ class Logs:
         stale = np.where(np.append(self.raft.first[1:], True), unrecorded, np.append(self.stale[1:], True))
         settled: Bool = (self._next_confirmation > 0) | ((self._next_confirmation == 0) & self._records & ~stale)
         return settled
+
+    def is_refuted(self, at: Int64) -> Bool:
+        """Whether an event shows that the log was not as rebuilt, although its process records changes."""
+        refuted: Bool = (self._next_confirmation[at] < 0) & self._records[at]
+        return refuted
 
     def kept(self, at: Int64) -> Bool:
         """Whether the log was as rebuilt both before and after each of these changes."""
@@ -332,7 +336,7 @@ class Logs:
     # Commits
 
     @cached_property
-    def _ahead(self) -> Bool:
+    def ahead(self) -> Bool:
         """Where the commit index rises past the end of the log, which cannot happen in Raft's own state."""
         commit = self.raft.commit
         rises = (commit > self.raft.before(commit)) & ~self.raft.restart
@@ -345,7 +349,7 @@ class Logs:
         An entry at or below the commit index may then be an old one that the next change replaces, so a commit only
         counts from that change on.
         """
-        return bool(self._ahead.any())
+        return bool(self.ahead.any())
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:

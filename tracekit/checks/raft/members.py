@@ -98,7 +98,7 @@ class Members:
             # Where a log changed without a record, the voters may have changed too.
             lost = isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0]) | self.logs.stale
             used = raft.carry_forward(codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations"))))
-            silent = ~isin(raft.process, raft.process[raft.present("raft.voters_outgoing")])
+            silent = ~raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))[raft.process]
             self.used = in_runs(np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow))
 
     def _code(self, configuration: Configuration) -> int:
@@ -187,6 +187,12 @@ class Members:
         codes[listed.entry] = listed.new
         return codes
 
+    @property
+    def are_logged(self) -> bool:
+        """Whether any log of the run has a configuration entry."""
+        sample = self.raft.sample
+        return bool((self.of_entry > 0).any() or (sample and sample.distinct("raft.entry_configurations")))
+
     @cached_property
     def latest(self) -> Int64:
         """For each node, the node of the latest configuration in its log; `ROOT` for the initial one, -1 if unknown."""
@@ -231,7 +237,7 @@ class Members:
     @cached_property
     def late(self) -> bool:
         """Whether a configuration takes effect when it is applied, rather than when it enters the log."""
-        column = self.raft.trace.get("raft.effective")
+        column = self.raft.trace.whole.get("raft.effective")
         return column is not None and column.texts is not None and set(column.texts.to_pylist()) == {"apply"}
 
     def in_use(self, at: Int64) -> Answers:

@@ -85,7 +85,7 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     sender = np.where(sent >= 0, raft.positions[sent], 0)
     unseen = ~raft.kind(Kind.RECEIVE)[snapshots.at[installed]] | (sent < 0) | ~raft.records_commits[sender]
     answers[installed] = unless(bool(doubt) | unseen, others)
-    return answers
+    return raft.unless_deferred(snapshots.at, answers)
 
 
 def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
@@ -94,7 +94,7 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
     Progress is what it had applied since it started, or its commit index if applied entries are never recorded.
     """
     applied, commit = raft.numbers("raft.apply_index"), raft.before(raft.commit)[snapshots.at]
-    applies = bool((applied >= 0).any())
+    applies = bool(raft.appliers)
     progress = Progress(
         np.full(len(snapshots), -1), np.zeros(len(snapshots), np.int64), np.full(len(snapshots), applies)
     )

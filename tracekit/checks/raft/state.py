@@ -8,10 +8,11 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, union
+from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
+from tracekit.rules.answers import Answers, unless
 from tracekit.rules.facts import Facts
 from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
@@ -84,7 +85,35 @@ class ServerStates(Timeline):
         listed = (
             name for text in self.distinct("raft.entry_configurations") for name in text.replace("/", " ").split()
         )
-        return tuple(dict.fromkeys((*super().names, *listed)))
+        elsewhere = self.sample.names if self.sample else ()
+        return tuple(dict.fromkeys((*super().names, *listed, *elsewhere)))
+
+    @cached_property
+    def sample(self) -> ServerStates | None:
+        """In a part of a larger run, the view of the run's sample. It shows who records what, and not any state."""
+        whole = self.trace.whole
+        return None if whole is self.trace else ServerStates(Execution(whole, self.execution.options))
+
+    def distinct(self, column: str) -> list[str]:
+        """`Timeline.distinct`, in the whole run."""
+        return list(dict.fromkeys((*super().distinct(column), *(self.sample.distinct(column) if self.sample else ()))))
+
+    def shows_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
+        """Shape (names,): which processes have one of these events, here or in another part of the run."""
+        shows, sample = self.shows(events(self)), self.sample
+        return (
+            shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])}) if sample else shows
+        )
+
+    def records_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
+        """`AssumedWhole.records`, with the events of the whole run."""
+        shows = self.shows_in_run(events)
+        return self.assumed_whole.processes & (shows | (self.among(self.gaps.declared_all) & bool(shows.any())))
+
+    def unless_deferred(self, at: Int64, answers: Answers) -> Answers:
+        """Turns NO into MAYBE at the events that another part of the run judges, since their past is not all here."""
+        deferred = self.execution.deferred
+        return answers if deferred is None else unless(deferred[self.rows[at]], answers)
 
     def integer_type(self, column: str) -> type[Any]:
         """Raft keeps some twenty arrays of terms, indexes and codes, so they are as narrow as the run allows."""
@@ -221,7 +250,8 @@ class ServerStates(Timeline):
         """The processes that run Raft, including those known only from others' messages."""
         runs: Bool = np.logical_or.reduce([self.named(*ROLE_EVENTS), *(self.present(name) for name in STATE)])
         peers = self.peer[self.named(*MESSAGES)]
-        return union(self.process[runs], peers[peers >= 0])
+        elsewhere = [self.codes[self.sample.names[p]] for p in self.sample.members] if self.sample else []
+        return union(self.process[runs], np.append(peers[peers >= 0], np.array(elsewhere, np.int64)))
 
     # Facts
 
@@ -241,6 +271,11 @@ class ServerStates(Timeline):
         term = self.numbers("raft.apply_term")
         return self.in_file_order(Applied(at, index[at], term[at], command[at], np.full(len(at), -1)))
 
+    @cached_property
+    def appliers(self) -> int:
+        """How many processes of the run record what they apply."""
+        return int(self.shows_in_run(lambda raft: raft.numbers("raft.apply_index") >= 0).sum())
+
     def took_lead(self, at: int) -> list[int]:
         """Where the process that leads at `at` was first seen to lead that term."""
         mine = (self.leaders.process == self.process[at]) & (self.leaders.term == self.term[at])
@@ -254,7 +289,7 @@ class ServerStates(Timeline):
         It may have if it applies entries again afterwards, or if it never records its starts and the user has not
         declared the run complete.
         """
-        records_starts = self.assumed_whole.records(self.restart | self.crash | self.named("raft.init"))
+        records_starts = self.records_in_run(lambda raft: raft.restart | raft.crash | raft.named("raft.init"))
         starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)

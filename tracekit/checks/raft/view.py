@@ -6,13 +6,14 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
+from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.members import Members
 from tracekit.checks.raft.picture import logs_at, votes_in
 from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
 from tracekit.checks.raft.state import ServerStates
-from tracekit.checks.raft.votes import Votes, recorded_votes
+from tracekit.checks.raft.votes import Votes, recorded_votes, unrecorded_own_votes
 from tracekit.results import Violation
 from tracekit.rules.answers import Answers
 from tracekit.rules.facts import Facts
@@ -39,6 +40,11 @@ class Raft(ServerStates):
         return recorded_votes(self)
 
     @cached_property
+    def own_votes(self) -> tuple[Votes, Int64]:
+        """See `unrecorded_own_votes`."""
+        return unrecorded_own_votes(self, self.votes)
+
+    @cached_property
     def snapshots(self) -> Snapshots:
         """The snapshots that are taken or installed."""
         return recorded_snapshots(self)
@@ -58,7 +64,7 @@ class Raft(ServerStates):
         unknown = tuple(reason for reason in (self.voters.reason, past.why_no_order) if reason)
         if unknown and len(cases):
             return Finding(0, reasons=unknown)
-        answers = past.assuming_whole(self.voters.quorum(cases.at, did), cases.at)
+        answers = self.unless_deferred(cases.at, past.assuming_whole(self.voters.quorum(cases.at, did), cases.at))
         return every(
             cases, answers, describe, why.reworded(why + past.responses_clause),
             rests_on=self.voters.rests_on + past.rests_on, method=f"{method}, {past.method}",

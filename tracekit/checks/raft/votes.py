@@ -110,7 +110,7 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     A process that records its votes is ruled out if the winner records every response since it became a candidate. If
     no responses are recorded at all, it is ruled out if its log begins in an earlier term.
     """
-    responses, records = raft.named(RESPONSE), raft.assumed_whole.records(raft.present("raft.vote"))
+    responses, records = raft.named(RESPONSE), raft.records_in_run(lambda view: view.present("raft.vote"))
     if responses.any():
         return ~records | ~_all_votes_recorded(raft, won)[:, None]
     known = np.flatnonzero(raft.term >= 0)[::-1]

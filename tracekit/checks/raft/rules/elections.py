@@ -16,7 +16,7 @@ from tracekit.checks.raft.rules.common import (
 )
 from tracekit.checks.raft.state import LEADER, Leaders
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.raft.votes import Votes, may_have_voted, unrecorded_own_votes, votes_in_responses
+from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
 from tracekit.results import Violation
 from tracekit.rules.answers import YES, unless
 from tracekit.rules.rule import Finding, one
@@ -81,7 +81,7 @@ def election_safety(raft: Raft) -> Finding:
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
 def one_vote_per_term(raft: Raft) -> Finding:
     """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
-    own, unclear = unrecorded_own_votes(raft, raft.votes)
+    own, unclear = raft.own_votes
     received = votes_in_responses(raft, Kind.RECEIVE)
     received = received[~raft.shows(raft.first)[received.voter]].first("voter", "term", "candidate")
     votes = raft.votes + own + received  # A voter without a log is known by the votes that others receive.

@@ -93,7 +93,7 @@ def _classify_change(old: Configuration, new: Configuration) -> Change:
 def configuration_in_use(raft: Raft) -> Finding:
     """6: a server always uses the latest configuration in its log, regardless of whether the entry is committed."""
     voters, late = raft.voters, raft.voters.late
-    if voters.reason or not (voters.of_entry > 0).any():
+    if voters.reason or not voters.are_logged:
         return Finding(0, reasons=(voters.reason,) if voters.reason else ())
     won = raft.leaders.at[raft.leaders.won]
     decisions = Facts(union(won, raft.logs.commits.at))

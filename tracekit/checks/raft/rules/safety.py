@@ -159,7 +159,9 @@ def leader_completeness(raft: Raft) -> Finding:
 def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies another one there."""
     applied = is_recorded(raft.execution, "raft.apply_index")
-    if applied and len(unique(raft.applied.index)) == len(raft.applied):  # No two applications can be compared.
+    in_other_parts = raft.sample is not None and raft.appliers > 1
+    if applied and not in_other_parts and len(unique(raft.applied.index)) == len(raft.applied):
+        # No two applications can be compared.
         applied = not len(raft.logs.committed_entries)
     entries = raft.applied if applied else raft.logs.committed_entries
 
