@@ -123,7 +123,10 @@ def _records_changes_at_receipts(sample: Execution) -> bool:
 
 
 CUTS = (
-    InTime("in time", ("raft.*",), _without_calls, _columns, _fits_windows, carry=_carry),
+    InTime(
+        "in time, with the ends of the logs", ("raft.*",), _without_calls, _columns, _fits_windows, carry=_carry,
+        forgets_messages=True, needs_all_sends=True,
+    ),
     ByColumn(
         "by log index", ("raft.state-machine-safety",), lambda piece: _has_any(piece, [APPLIED]), _index_columns,
         _compares_applied, label=_label_by_index,
