@@ -194,9 +194,16 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     if high - low < 4 * n + 1024:
         parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
         return dense, max(high - low + 1, 0)
-    dense.fill(-1)
-    distinct, dense[column.present] = factorize(values[column.present])
-    return dense, len(distinct)
+    # Only the ids far below the highest are sorted. In a window of a long run, those are a few old messages.
+    low = max(low, high - 3 * n)
+    parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
+    far = np.flatnonzero(column.present & (values < low))
+    close = high - low + 1 if 2 * len(far) < np.count_nonzero(column.present) else 0
+    far = far if close else np.flatnonzero(column.present)
+    distinct, codes = factorize(values[far])
+    np.add(dense, len(distinct), out=dense, where=column.present)
+    dense[far] = codes
+    return dense, len(distinct) + close
 
 
 def _prefer_addressed(

@@ -6,6 +6,7 @@ so do all cuts in time.
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -286,6 +287,7 @@ def _judge_in_time(
     """A task: makes one pass over the run for all cuts in time."""
     run, done = replace(run, outline=job.outline), 0
     columns = {name for one in windows for name in one.cut.columns(job.outline.sample)}
+    gc.freeze()  # The collection after each window then looks only at what is new.
     try:
         for piece, final in consistent_pieces(
             in_time(run, columns, sizes.piece, sizes.horizon, scratch), sizes.horizon
@@ -301,4 +303,6 @@ def _judge_in_time(
         why = Statement(Why.MEMORY, "a window takes more memory than there is")
         for one in windows:
             one.stop(why, "allow more with --max-memory") if isinstance(error, MemoryError) else one.stop(INTERRUPTED)
+    finally:
+        gc.unfreeze()
     return [replace(one, kept=None) for one in windows]
