@@ -276,7 +276,8 @@ def ownership(p: Partitions) -> Finding:
     given, taken = p.assignments(late.since), p.assignments(np.flatnonzero(assigned))
     case, other = given.join(taken, "partition", "group")
     time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
-    proven = p.shows(assigned)[p.process[late.at[case]]] & (p.process[late.at[case]] != p.process[taken.at[other]])
+    assigns = p.in_run(lambda run: run.shows(run.named("partition.assign")))
+    proven = assigns[p.process[late.at[case]]] & (p.process[late.at[case]] != p.process[taken.at[other]])
     proven &= time.before(given.at[case], taken.at[other]) & time.before(taken.at[other], late.at[case])
     answers = np.full(len(late), MAYBE)
     answers[case[proven]] = NO

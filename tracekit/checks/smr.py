@@ -276,7 +276,8 @@ def prefix(machines: Machines) -> Finding:
         )
 
     reasons = machines.without_index("command")
-    if machines.applied.any() and not len(known):
+    whole = machines.of_run
+    if machines.applied.any() and not len(known) and not (whole.index_before[whole.applied] >= 0).any():
         reasons += (Statement(Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"),)
     return every(known, answer(known.index == before + 1), describe, reasons=reasons, rests_on=machines.rests_on)
 

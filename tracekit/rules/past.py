@@ -73,7 +73,11 @@ class Past:
         unrecorded = tuple(name for request, name in responses.items() if self._is_unrecorded(request, name))
         sound = bool(len(receives) and matched.all() and not len(messages.uncertain))
         sound &= not requests_unrecorded and not len(timeline.execution.happens_before.unordered)
-        self.by_messages = messages_only or (sound and not unrecorded) or not timeline.one_recorder
+        # The whole run may record the receipts that a part lacks. The recorder's order would then show too much.
+        self._has_index = timeline.one_recorder
+        if timeline.by_column and timeline.trace.whole.is_kind(Kind.RECEIVE).any():
+            self._has_index = False
+        self.by_messages = messages_only or (sound and not unrecorded) or not self._has_index
         alone = self.by_messages and not matched.any() and len(members) <= 1
         self.whole = sound or alone or not self.by_messages
         self.unrecorded_responses = unrecorded if self.by_messages and not alone else ()
@@ -133,7 +137,7 @@ class Past:
         if not self.by_messages:
             return np.ones(len(at), np.bool_)
         unrecorded = self._may_lack_receipts(at)
-        return unrecorded if unrecorded.any() and self.timeline.one_recorder else np.zeros(len(at), np.bool_)
+        return unrecorded if unrecorded.any() and self._has_index else np.zeros(len(at), np.bool_)
 
     def _may_lack_receipts(self, at: Int64) -> Bool:
         unrecorded: Bool = at >= self.receipts_unrecorded_from[self.timeline.process[at]]

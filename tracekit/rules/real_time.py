@@ -57,7 +57,9 @@ class RealTime:
             asked_ns = execution.options.skew_ns
             clocks = compare_clocks(timeline.trace, everybody, asked_ns, lambda: execution.happens_before)
             self.skew, self.assumed = clocks.skew, clocks.basis is Basis.ASSUMED and not asked_ns
-            self._offsets = offsets_of(execution.happens_before) if clocks.basis is Basis.REFUTED else None
+            # Messages in other parts may contradict the offsets that those of one part allow.
+            by_messages = clocks.basis is Basis.REFUTED and not timeline.by_column
+            self._offsets = offsets_of(execution.happens_before) if by_messages else None
             differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
             differ = BY_MESSAGES if self._offsets is not None else differ
         self._time: Int64 | None = self.reading if self.clock else None

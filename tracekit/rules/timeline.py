@@ -10,7 +10,7 @@ from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import pairwise
-from typing import Any
+from typing import Any, Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,7 +22,7 @@ from tracekit.execution import Execution, transient
 from tracekit.results import Violation
 from tracekit.rules import witness
 from tracekit.rules.facts import FactsT
-from tracekit.rules.gaps import AssumedWhole, DeclaredWhole, Gaps
+from tracekit.rules.gaps import AssumedWhole, DeclaredWhole, Gaps, whole_run
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import Expanding, Packed, in_runs
 from tracekit.trace.schema import Kind
@@ -66,6 +66,29 @@ class Timeline:
     def positions(self) -> Int64:
         """Shape (n,): the position of each row of the trace."""
         return inverse_permutation(self.rows)
+
+    # What a part of a large run must take from the whole (`tracekit.parts`)
+
+    @property
+    def of_run(self) -> Self:
+        """This view itself, or the same view of the run's sample, which has every sort of event at every process."""
+        return self if self.trace.outline is None else whole_run(self.execution).derive(type(self))
+
+    @property
+    def by_column(self) -> bool:
+        """Whether other parts have events of the same period. Their messages may order events that seem concurrent."""
+        return self.trace.outline is not None and self.trace.outline.by_column
+
+    def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
+        """Shape (names,): the processes that a function of a view chooses here, or in the run's sample."""
+        if (whole := self.of_run) is self:
+            return processes(self)
+        return processes(self) | self.among({whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()})
+
+    def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
+        """Like `AssumedWhole.records`, but events in other parts of the run count too."""
+        shown = self.in_run(lambda view: view.shows(events(view)))
+        return self.assumed_whole.processes & (shown | (self.among(self.gaps.declared_all) & shown.any()))
 
     # Columns
 
@@ -137,7 +160,7 @@ class Timeline:
     def one_recorder(self) -> bool:
         """Whether the column `index` is a total order of all events that agrees with each process's own order."""
         data = self.trace.get("index")
-        if data is None or data.texts is not None or not bool(data.present.all()):
+        if data is None or data.texts is not None or not self._everywhere("index"):
             return False
         index = self.numbers("index")
         rises = bool((self.first[1:] | (index[1:] > index[:-1])).all())
@@ -148,10 +171,13 @@ class Timeline:
         """Each event's rank in real time, if one recorder or the simulator's clock saw them all; otherwise empty."""
         column = "index" if self.one_recorder else "true_time_ns"
         data = self.trace.get(column)
-        if data is None or data.texts is not None or not bool(data.present.all()):
+        if data is None or data.texts is not None or not self._everywhere(column):
             return np.empty(0, np.int64)
         rank = inverse_permutation(order_by(data.values.astype(np.int64, copy=False)))[self.rows]
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
+
+    def _everywhere(self, column: str) -> bool:
+        return all(bool(trace.columns[column].present.all()) for trace in (self.trace, self.trace.whole))
 
     # Processes. A process's code is its index in `names`.
 
@@ -169,7 +195,7 @@ class Timeline:
     @cached_property
     def byzantine(self) -> tuple[str, ...]:
         """Processes that the run or a `fault.byzantine` event declares Byzantine."""
-        return self.trace.byzantine
+        return self.trace.whole.byzantine
 
     @cached_property
     def honest(self) -> Bool:
@@ -305,7 +331,8 @@ class Timeline:
         """A reason if some of these events lack a column that others have, so that they cannot be grouped."""
         present = self.present(column)
         lacking = np.flatnonzero(events & ~present)
-        if not len(lacking) or not present.any():
+        anywhere = self.trace.whole.columns.get(column)
+        if not len(lacking) or not (present.any() or (anywhere is not None and anywhere.present.any())):
             return ()
         return (Statement(Why.FIELD_MISSING, f"{column} is missing at {self.event(int(lacking[0]))}"),)
 
@@ -314,6 +341,9 @@ class Timeline:
 
         A start event elsewhere in the log proves nothing, because a log that begins late may contain a later restart.
         """
+        if self.by_column:
+            whole = whole_run(self.execution).derive(Timeline)
+            return self.among({whole.names[code] for code in np.flatnonzero(whole.starts_with(*names)).tolist()})
         domains = tuple(f"{name.partition('.')[0]}." for name in names)
         at = np.flatnonzero(self.named(*(name for name in self.trace.names if name.startswith(domains))))
         first = at[np.unique(self.process[at], return_index=True)[1]]

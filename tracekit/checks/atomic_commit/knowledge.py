@@ -27,7 +27,8 @@ from tracekit.trace.schema import Kind
 def did_before(transactions: Transactions, decisions: Acts, members: Members, act: Act, value: int) -> Answers:
     """Whether each participant had acted before the decision, in a way that the decider could know."""
     done = transactions.done[act]
-    answers = transactions.past.did(members, done[done.value == value], "txn", "process")
+    alike = done[done.value == value]
+    answers = transactions.past.did(members, alike, "txn", "process")
     unseen = np.flatnonzero(answers == NO)
     if len(unseen):  # Usually few. They need more evidence.
         members, made = members[unseen], decisions[members.decision[unseen]]
@@ -35,6 +36,9 @@ def did_before(transactions: Transactions, decisions: Acts, members: Members, ac
         heard = transactions.past.did(members, reports[reports.value == value], "txn", "process") == YES
         late = (members.process == made.process) | would_know(transactions, made, act)
         late &= transactions.assumed_whole.processes[members.process]
+        if transactions.by_column:  # A message about another transaction may have followed the act.
+            case, of = members.join(alike, "txn", "process")
+            late[case[~_surely_after(transactions, alike.at[of], members.at[case])]] = False
         recorded = members.among(done, "txn", "process")
         # A participant's log may be cut. Then only the log of the original decider shows that nothing came from it.
         whole = transactions.among(transactions.gaps.declared_whole)
@@ -54,8 +58,7 @@ def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) 
     received = np.zeros(len(members), np.bool_)
     received[case[(votes.listener[vote] == made.process[case]) & (votes.at[vote] <= made.at[case])]] = True
     own = members.process == made.process
-    receipts = transactions.named("commit.vote") & transactions.kind(Kind.RECEIVE)
-    records = transactions.assumed_whole.records(receipts)[made.process]
+    records = _shows_receipts(transactions, "commit.vote")[made.process]
     records &= ~made.among(reports[reports.process < 0], "txn", process="listener")  # The sender is not recorded.
     answers = np.where(received, YES, NO)
     open_ = np.flatnonzero(own | ~(received | records))
@@ -78,7 +81,11 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
     crash = np.append(crashes, NOT_KNOWN)[np.searchsorted(crashes, since)]
     failed = (crash >= 0) & (transactions.process[crash] == members.process)
     failed[failed] = ~_surely_after(transactions, crash[failed], members.at[failed])
-    return np.where(failed, YES, answer(False, up))
+    answers = np.where(failed, YES, answer(False, up))
+    if transactions.by_column:  # A message about another transaction may show that the crash came later.
+        at = np.flatnonzero(failed)
+        answers[at[~_surely_after(transactions, members.at[at], crash[at])]] = MAYBE
+    return answers
 
 
 def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> Bool:
@@ -113,9 +120,9 @@ def would_know(transactions: Transactions, decisions: Acts, act: Act) -> Bool:
     if not transactions.past.by_messages:
         return np.full(len(decisions), True)
     first, *others = act.messages
-    records = transactions.assumed_whole.records(transactions.named(first) & transactions.kind(Kind.RECEIVE))
+    records = _shows_receipts(transactions, first)
     for name in others:
-        records &= transactions.assumed_whole.records_receipts(name)
+        records &= _records_receipts(transactions, name)
     collects = transactions.coordinator[decisions.txn] == decisions.process
     collects |= decisions.among(transactions.reports(act, decisions.txn), "txn", process="listener")
     knows: Bool = records[decisions.process] & collects & ~repeats(transactions, decisions)
@@ -131,10 +138,31 @@ def would_record(transactions: Transactions, parties: Parties, act: Act, acts: A
     """
     acts = transactions.done[act] if acts is None else acts
     records = _records_in_role(transactions, act, acts)[_role(transactions, parties), parties.process]
+    if transactions.by_column:
+        records &= ~_omits_in_run(transactions, act)[_role(transactions, parties), parties.process]
     for name in act.events:
-        records &= transactions.assumed_whole.records_receipts(name)[parties.process]
+        records &= _records_receipts(transactions, name)[parties.process]
     reports = parties.among(transactions.reports(act, parties.txn), "txn", "process")
     return records & transactions.assumed_whole.processes[parties.process] & ~reports
+
+
+def _shows_receipts(transactions: Transactions, name: str) -> Bool:
+    return transactions.records_in_run(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
+
+
+def _records_receipts(transactions: Transactions, name: str) -> Bool:
+    """Like `AssumedWhole.records_receipts`, but the messages in other parts of the run count too."""
+    records = transactions.assumed_whole.records_receipts(name)
+    if not transactions.by_column:
+        return records
+
+    def addressed(run: Transactions) -> Bool:
+        receivers = run.peer[run.named(name) & run.kind(Kind.SEND)]
+        anyone = (receivers < 0).any() or (not len(receivers) and (run.named(name) & run.kind(Kind.RECEIVE)).any())
+        return isin(np.arange(len(run.names)), receivers) | bool(anyone)
+
+    shown = transactions.in_run(lambda run: run.shows(run.named(name) & run.kind(Kind.RECEIVE)))
+    return (transactions.assumed_whole.processes & shown) | (records & ~transactions.in_run(addressed))
 
 
 UNKNOWN, COORDINATES, PARTICIPATES = range(3)
@@ -144,6 +172,20 @@ UNKNOWN, COORDINATES, PARTICIPATES = range(3)
 def _role(transactions: Transactions, parties: Parties) -> Int64:
     coordinator = transactions.coordinator[parties.txn]
     return np.where(coordinator < 0, UNKNOWN, np.where(coordinator == parties.process, COORDINATES, PARTICIPATES))
+
+
+def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
+    """Shape (roles, names): which processes lack the act at a sort of event that other parts show for the role."""
+    run, recorded = transactions.of_run, len(transactions.trace.processes)
+    acts = run.done[act]
+    role, sort = _role(run, acts), run.texts("name", at=acts.at) * len(Kind) + run.trace.kind[run.rows[acts.at]]
+    usual = run.named(*act.events)[acts.at]
+    unclear = (role == UNKNOWN) & ~isin(sort, sort[role != UNKNOWN])  # A sample often lacks who coordinates.
+    omits = np.zeros((3, len(transactions.names)), np.bool_)
+    for p in range(3):
+        for one in unique(sort[usual & ((role == p) | unclear | (p == UNKNOWN))]):
+            omits[p, :recorded] |= ~isin(np.arange(recorded), acts.process[sort == one])
+    return omits
 
 
 def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:

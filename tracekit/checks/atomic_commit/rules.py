@@ -241,7 +241,7 @@ def commit_when_possible(transactions: Transactions) -> Finding:
         answers,
         describe,
         why,
-        reasons=transactions.doubts(VOTE, DECISION),
+        reasons=(*transactions.doubts(VOTE, DECISION), *_split_messages(transactions)),
         rests_on=(Statement(Assumed.FAULTS, "failures: only those that are recorded"),)
         if (answers == NO).any()
         else (),
@@ -250,6 +250,12 @@ def commit_when_possible(transactions: Transactions) -> Finding:
             "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (no_failure == NO)])),
         },
     )
+
+
+def _split_messages(transactions: Transactions) -> tuple[Statement, ...]:
+    """A reason if the send of a received message may be in another part, where it excuses an abort as a lost one."""
+    lost = transactions.gaps.lost_send if transactions.by_column else None
+    return (Statement(Why.OTHER_PART, f"{lost} with the same transaction"),) if lost else ()
 
 
 @commit_rule("atomic-commit.termination", "yes vote", method="a decision for each yes vote")

@@ -392,7 +392,8 @@ class Ring(Timeline):
         """How many hosts may hold keys without a record of it."""
         known = unique(self.states.process)
         stored, keyed = self.named("dht.store"), self.key >= 0
-        silent = ~self.recorded_to_end | ~self.assumed_whole.records(stored & keyed) | self.shows(stored & ~keyed)
+        records = self.records_in_run(lambda run: run.named("dht.store") & (run.key >= 0))
+        silent = ~self.recorded_to_end | ~records | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
         unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
         return int(silent.sum()) + max((self.trace.run.n or 0) - len(known), int((unknown >= 0).sum()))

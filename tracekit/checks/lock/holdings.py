@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.lock.ends import Ends, leases
@@ -208,7 +208,7 @@ class Holdings:
     def vague(self) -> Bool:
         """Events that name no lock although others do, and grants by a lock service that name no holder."""
         events, locks = self.events, self.locks
-        takers = unique(locks.process[locks.named("lock.acquire")])
+        takers = np.flatnonzero(locks.in_run(lambda run: run.shows(run.named("lock.acquire"))))
         serves = locks.kind(Kind.SEND)[events.at] | (~isin(events.process, takers) & (len(takers) > 0))
         to_nobody = (events.what == GRANT) & ~locks.present("lock.holder")[events.at] & serves
         mask: Bool = (locks.unnamed[events.at] | to_nobody) & bool(self.given_back)

@@ -242,7 +242,7 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     if "lease_ns" in holdings.locks.trace.run.bounds:  # Its holder has the lock for as long as it runs.
         missed &= mine.process != mine.holder
     leased = missed & isin(which, ends.holding[~ends.recorded])
-    if holdings.locks.trace.names & set(GIVEN_BACK):
+    if holdings.locks.trace.names & set(GIVEN_BACK) or holdings.locks.by_column:  # Any lock may show that.
         return missed
     case, again = mine[leased].join(holdings.all, "lock", "holder")
     case, again = (pair[again > other[leased][case]] for pair in (case, again))
@@ -261,16 +261,21 @@ def may_have_missed(holdings: Holdings, name: str, process: Int64, holder: Int64
     locks, events = holdings.locks, holdings.events
     if not holdings.given_back:
         return np.zeros(len(at), np.bool_)
-    quiet = ~isin(np.arange(len(locks.names)), locks.process[locks.named(name)]) | locks.assumed_whole.lost_sends
+    quiet = ~locks.in_run(lambda run: run.shows(run.named(name))) | locks.assumed_whole.lost_sends
     last = locks.execution.program_order.starts[1:] - 1
 
     def silent(process: Int64) -> Bool:
         missing = (last[process] != at) & ~holdings.time.before(at, last[process])
+        missing |= np.diff(locks.execution.program_order.starts)[process] == 0  # It has events only in other parts.
         unseen: Bool = quiet[process] | (locks.assumed_whole.may_end_early[process] & missing)
         return unseen
 
     missed: Bool = silent(process)
-    for server in unique(events.process[(events.what == GRANT) & (events.holder != events.process)]):
+    servers = events.process[(events.what == GRANT) & (events.holder != events.process)]
+    if locks.by_column:
+        grant = "lock.acquire" if holdings.given_back == "lock.leave" else "lock.grant"
+        servers = np.flatnonzero(locks.in_run(lambda run: run.shows(run.named(grant) & (run.holder != run.process))))
+    for server in unique(servers):
         missed |= (holder != process) & silent(np.full(len(at), server))
     return missed
 

@@ -74,6 +74,9 @@ def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]
     most = ~mine & (had == taken[stray[case]])
     victim[stray[case[most]]] = which[most]
     answers[stray] = np.where(owned[stray] != NO, YES, YES - taken[stray])
+    if holdings.locks.by_column:  # Events about other locks may show that its own holding was over.
+        unsure = stray[owned[stray] == MAYBE]
+        answers[unsure] = np.maximum(MAYBE, YES - taken[unsure])
     wrong = stray[(answers[stray] == NO) & (given.token[stray] < 0)]
     release = given[wrong]
     missed = may_have_missed(holdings, "lock.grant", holdings.locks.process[release.at], release.who, release.at)

@@ -8,7 +8,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize, isin
+from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
@@ -26,6 +26,7 @@ from tracekit.trace.schema import Kind
 
 lock_rule = partial(rule, Locks)
 UNORDERED_GRANT = Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it and the grant before it")
+UNORDERED_EXPIRY = Statement(Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired")
 
 
 def occurs(*names: str) -> Callable[[Execution], bool]:
@@ -110,23 +111,30 @@ def owner_release(locks: Locks) -> Finding:
 
 @immutable
 class _Extensions(Facts):
-    """Lease extensions by a service. `expired` is where it had already recorded the lease's expiry, or -1."""
+    """Lease extensions by a service. `expired` is where it had already recorded the lease's expiry, or -1.
+
+    unordered: whether only messages in other parts of the run could show that an expiry came first.
+    """
 
     lock: Int64
     holder: Int64
     token: Int64
     expired: Int64
+    unordered: Bool
 
 
 def _extensions(holdings: Holdings) -> _Extensions:
     locks, events = holdings.locks, holdings.events
     extends = events[events.what == EXTEND]
-    extensions = _Extensions(extends.at, extends.lock, extends.holder, extends.token, np.full(len(extends), -1))
+    expired, unordered = np.full(len(extends), -1), np.zeros(len(extends), np.bool_)
+    extensions = _Extensions(extends.at, extends.lock, extends.holder, extends.token, expired, unordered)
     expiries = events[locks.named("lock.expire")[events.at] & (events.token >= 0)]
     case, expiry = extensions.join(expiries, "lock", "holder", "token")
     first, second = expiries.at[expiry], extends.at[case]
     before = locks.execution.happens_before.precedes(locks.rows[first], locks.rows[second])
     extensions.expired[case[before]] = first[before]
+    if locks.by_column:
+        extensions.unordered[case[~holdings.time.before(second, first)]] = True
     return extensions
 
 
@@ -137,6 +145,7 @@ def lease(locks: Locks) -> Finding:
     cases = locks.in_file_order(overlaps(holdings))
     # Clocks always leave some uncertainty. A possible overlap is counted, but is not a violation.
     possible = (cases.apart == MAYBE) & (cases.why == UNORDERED) & (holdings.time.clock != "")
+    possible &= not locks.by_column  # Events about other locks may make it certain.
     cases.apart[possible] = YES
     number = int(possible.sum())
 
@@ -168,7 +177,8 @@ def lease(locks: Locks) -> Finding:
 
     return together(
         locks, "lease",
-        every(extensions, answer(extensions.expired < 0), extended, certain=np.full(len(extensions), True)),
+        every(extensions, answer(extensions.expired < 0, (extensions.expired >= 0) | ~extensions.unordered), extended,
+              UNORDERED_EXPIRY, certain=np.full(len(extensions), True)),
         every(cases, cases.apart, overlap, why_undecided(holdings, cases, cases.apart == MAYBE),
               certain=certain(holdings, cases)),
         by_unit={"leases": len(holdings), "extensions": len(extensions)}, doubt=holdings.doubt,

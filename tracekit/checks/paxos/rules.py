@@ -8,7 +8,7 @@ from functools import partial
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, order_by, unique
+from tracekit.base.arrays import Bool, Int64, difference, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
@@ -33,7 +33,7 @@ def validity(paxos: Paxos) -> Finding:
     """Every value that is proposed, accepted or learned was submitted for its instance."""
     submitted, used = paxos.submitted, paxos.values_used
     reasons = paxos.incomplete("paxos.submit", "paxos.accept", "paxos.accepted", "paxos.learn")
-    if len(used) and not len(submitted):
+    if len(used) and not len(submitted) and not len(paxos.of_run.submitted):
         return Finding(
             0, reasons=reasons or (Statement(Why.EVENTS_MISSING, "no value put forward is recorded (paxos.submit)"),)
         )
@@ -69,17 +69,20 @@ def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
 
     A proposer either had the value submitted to it, or passes on one that was submitted to an earlier proposer.
     """
-    asked = paxos.named("paxos.submit")
-    answered = paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND) & (paxos.peer >= 0)
     proposed = paxos.requests[paxos.requests.process >= 0]
-    proposers = unique(np.concatenate([paxos.begun.process, proposed.process, paxos.peer[answered]]))
-    records = paxos.shows(asked) & ~paxos.shows(asked & (paxos.proposed < 0))
-    recorded = paxos.records_until(used.at, records)[:, proposers]
+    records = paxos.in_run(lambda run: run.shows(run.named("paxos.submit")))
+    records &= ~paxos.shows(paxos.named("paxos.submit") & (paxos.proposed < 0))
+    recorded = paxos.records_until(used.at, records)[:, paxos.in_run(_proposers)]
     sure: Bool = np.all(recorded, axis=1) & used.among(proposed, "instance", "value")
     # A value that was learned but cannot have been chosen was never proposed.
     learned = ~used.among(paxos.requests + paxos.acceptances, "instance", "value")
     sure[learned] = _majority_accepted(paxos, used[learned]) == NO
     return sure
+
+
+def _proposers(paxos: Paxos) -> Bool:
+    answered = paxos.named("paxos.promise", "paxos.accepted") & paxos.kind(Kind.SEND) & (paxos.peer >= 0)
+    return paxos.any_of(paxos.begun.process, paxos.requests.process, paxos.peer[answered])
 
 
 @paxos_rule("paxos.agreement", "instance")
@@ -149,13 +152,14 @@ def promise_monotonic(paxos: Paxos) -> Finding:
     """An acceptor's promise never decreases, even across a restart, and it accepts nothing below it."""
     promises, acts = paxos.own(paxos.promises).by("at"), _acts(paxos)
     reasons = paxos.incomplete("paxos.promise", "paxos.accepted")
-    if len(acts) and not len(promises):
+    promising = np.flatnonzero(paxos.in_run(lambda run: run.any_of(run.own(run.promises).process)))
+    if len(acts) and not len(promising):
         return Finding(
             0,
             reasons=reasons
             or (Statement(Why.EVENTS_MISSING, "no promise is recorded (paxos.promised, paxos.promise)"),),
         )
-    unbound = paxos.listed_names(difference(acts.process, promises.process))
+    unbound = paxos.listed_names(difference(acts.process, promising))
     if unbound:
         reasons += (
             Statement(
@@ -244,7 +248,7 @@ def value_choice(paxos: Paxos) -> Finding:
         + paxos.missing_values
         + ((group.reason,) if group.reason else ())
     )
-    if len(proposals) and not len(votes):
+    if len(proposals) and not len(votes) and not (paxos.by_column and len(paxos.of_run.acceptances)):
         return Finding(
             0,
             reasons=reasons
@@ -316,7 +320,8 @@ def _majority_promised(paxos: Paxos, requests: PaxosSteps) -> Answers:
     begun = paxos.own(paxos.begun)
     since = requests.among(begun, "process", "instance", "ballot") | paxos.starts[requests.process]
     since |= requests.among(begun[begun.instance == ALL], "process", "ballot")
-    records_responses = (paxos.shows(heard) & ~paxos.shows(heard & lost))[requests.process] & since
+    listens = paxos.in_run(lambda run: run.shows(run.named("paxos.promise") & run.kind(Kind.RECEIVE)))
+    records_responses = (listens & ~paxos.shows(heard & lost))[requests.process] & since
     records = partial(paxos.records_requested_steps, paxos.promises, "paxos.prepare", "paxos.promise", paxos.begun)
     return _by_quorum(paxos, requests, paxos.promises, ("instance", "ballot"), records, records_responses)
 
@@ -331,7 +336,7 @@ def _majority_accepted(paxos: Paxos, learned: PaxosSteps) -> Answers:
     rest = np.flatnonzero(answers == NO)
     unseen = replace(learned[rest], ballot=np.full(len(rest), NOT_KNOWN))
     answers[rest] = _by_quorum(paxos, unseen, votes, on, records, np.full(len(rest), False))
-    return unless(len(paxos.missing_values) > 0, answers)
+    return unless(bool(paxos.missing_values or paxos.of_run.missing_values), answers)
 
 
 def _by_quorum(
@@ -373,6 +378,9 @@ def _votes(
     heard, known = np.zeros(votes.shape, np.bool_), paxos.known.precedes(at, cases.at[case])
     heard[case[known], who[known]] = True
     votes[records_responses[:, None] & ~heard] = NO
+    if paxos.by_column:  # A message about another instance may have followed the step.
+        unheard = records_responses[case] & ~paxos.happened(cases.at[case], at) & ~heard[case, who]
+        votes[case[unheard], who[unheard]] = MAYBE
     # A proposer's step for its own ballot need not be recorded, and the proposer may be an unnamed acceptor.
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
     case, of = _pairs(cases, proposers, "instance", "ballot")

@@ -165,11 +165,11 @@ class Paxos(Timeline):
         codes = self.values("paxos.instance")
         if self.gaps.field_skipped("paxos.instance"):
             return np.where(codes >= 0, codes, MISSING)
-        if (codes < 0).all():
+        if (codes < 0).all() and not self.by_column:
             return np.zeros_like(codes)
         ballot = np.where((promised := self.promised) >= 0, promised, self.ballot)
         for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
-        names_some = self.shows(codes >= 0)[self.process]
+        names_some = self.in_run(lambda paxos: paxos.shows(paxos.values("paxos.instance") >= 0))[self.process]
         for_all &= names_some | isin(ballot, ballot[for_all & names_some])
         return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
 
@@ -368,10 +368,16 @@ class Paxos(Timeline):
             return Acceptors(
                 members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors names nobody")
             )
-        asked = self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
-        acting = (self.promises.process, self.acceptances.process, self.peer[asked])
-        members, declared = unique(np.concatenate(acting)), self.trace.run.n
+        members, declared = np.flatnonzero(self.in_run(Paxos._acting)), self.trace.run.n
         return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)
+
+    def _acting(self) -> Bool:
+        asked = self.named("paxos.prepare", "paxos.accept") & self.kind(Kind.SEND) & (self.peer >= 0)
+        return self.any_of(self.promises.process, self.acceptances.process, self.peer[asked])
+
+    def any_of(self, *processes: Int64) -> Bool:
+        """Shape (names,): which processes are among these."""
+        return isin(np.arange(len(self.names)), np.concatenate(processes))
 
     # Which processes would have recorded a step
 

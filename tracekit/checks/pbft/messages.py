@@ -209,7 +209,10 @@ class Pbft(Timeline):
     @cached_property
     def n(self) -> int:
         """The number of replicas: as declared, or else the number that vote, which is a lower bound."""
-        return self.trace.run.n or len(unique(self.signer[self.named(*VOTES) & (self.signer >= 0)]))
+        return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
+
+    def _voters(self) -> Bool:
+        return isin(np.arange(len(self.names)), self.signer[self.named(*VOTES)])
 
     @cached_property
     def f(self) -> int:
@@ -262,7 +265,7 @@ class Pbft(Timeline):
         named = self.named(name)
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._has_fields(name, at)]]
-        known: Bool = self.starts & self.assumed_whole.records(named & self.kind(Kind.RECEIVE))
+        known: Bool = self.starts & self.records_in_run(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
         return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property

@@ -93,7 +93,7 @@ def validity(p: Pbft) -> Finding:
     """Honest replicas execute only requests that a client has sent."""
     executed = p.executed.first("process", "sequence", "digest")
     client, asked = p.client, p.messages("pbft.request")
-    names_clients = p.shows(p.named("pbft.execute") & (client >= 0))
+    names_clients = p.in_run(lambda run: run.shows(run.named("pbft.execute") & (run.client >= 0)))
     # The null request has no client.
     executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]
     signed, claimed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer), client[executed.at]
@@ -126,7 +126,7 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
     The client must record what it sends. At least one proposer must exist, and all of them must log incoming requests.
     """
     proposers = p.proposals.first("signer", "digest")
-    known: Bool = (client >= 0) & p.assumed_whole.records(p.named("pbft.request") & p.kind(Kind.SEND))[client]
+    known: Bool = (client >= 0) & p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))[client]
     known &= executed.among(proposers, "digest")
     # If the client's log may be cut, the primary's log must include the proposal.
     proposed, whole = p.messages("pbft.pre_prepare"), p.among(p.gaps.declared_whole)
@@ -216,7 +216,7 @@ def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
     leads = claims.among(p.proposals, "view", process="signer")
     primary = np.where(leads, claims.process, NOT_KNOWN)
     primary[claim[early]] = proposals.signer[of[early]]
-    first = claims.view == p.view[p.view >= 0].min(initial=np.iinfo(np.int64).max)
+    first = claims.view == min(run.view[run.view >= 0].min(initial=np.iinfo(np.int64).max) for run in (p, p.of_run))
     begun = first | claims.among(p.messages("pbft.new_view"), "process", "view")
     recorded = (
         begun & ~leads & claims.among(p.proposals, "view") & p.records_receipts_of("pbft.pre_prepare")[claims.process]
@@ -244,7 +244,7 @@ def _quorum_signed(
     own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (
         excluded == claims.process
     )
-    own |= p.assumed_whole.records(p.named(name) & ~p.kind(Kind.RECEIVE))[claims.process]
+    own |= p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))[claims.process]
     # If no message ever matches, one digest may be of a batch and the other of a request.
     comparable = isin(claims.process, claims.process[claim])
     sure = comparable & p.records_receipts_of(name)[claims.process] & (p.enough(signers + ~own, others) == NO)

@@ -8,6 +8,7 @@ from fnmatch import fnmatchcase
 import numpy as np
 
 from tracekit.base.arrays import Bool
+from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
 from tracekit.parts.cut import SHARED, UNREAD, Labels, labels_of
 from tracekit.trace.columns import matching
@@ -32,6 +33,12 @@ def columns(*globs: str) -> Callable[[Trace], Collection[str]]:
 def has_ids(sample: Trace) -> bool:
     """Whether the run records sends with message ids."""
     return bool((sample.is_kind(Kind.SEND) & having(sample, "message")).any())
+
+
+def keeps_order(sample: Trace) -> bool:
+    """Whether some rows show no order that the run does not have. Matching messages without ids takes all of them."""
+    by_position = sample.run.channels.get("fifo") and sample.run.channels.get("reliable")
+    return has_ids(sample) or not ("vclock" in sample or by_position)
 
 
 def having(piece: Trace, *names: str) -> Bool:
@@ -68,6 +75,12 @@ def by(column: str, shared: Rows) -> Callable[[Trace, bool], Labels]:
 def by_process(piece: Trace, final: bool) -> Labels:
     """Labels rows by their process."""
     return Labels(piece.process.astype(np.int64))
+
+
+def unlabelled(piece: Trace, rows: Bool, column: str) -> tuple[Statement, ...]:
+    """A doubt if one of these rows lacks the column that says which part it belongs to."""
+    lacking = np.flatnonzero(rows & ~having(piece, column))[:1].tolist()
+    return tuple(Statement(Why.FIELD_MISSING, f"{column} is missing at {piece.event(row)}") for row in lacking)
 
 
 def all_or_none(sample: Trace, rows: Bool, *names: str) -> bool:
