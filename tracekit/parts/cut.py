@@ -141,6 +141,7 @@ class Carry:
         only if there is a violation without them. If they explain it, the result is unknown.
     blank: by column of single values, the kept rows that lose their value, because it would mislead out of context.
     retract: by a glob of checks, the old rows whose violations the new rows may explain; None for all earlier ones.
+    doubts: by a glob of checks, why windows cannot show that they hold. Their violations stand.
     """
 
     keep: Bool
@@ -149,6 +150,7 @@ class Carry:
     spare: Bool | None = None
     blank: Mapping[str, Bool] = field(default_factory=dict)
     retract: Mapping[str, Bool | None] = field(default_factory=dict)
+    doubts: Mapping[str, Statement] = field(default_factory=dict)
 
 
 @immutable

@@ -134,6 +134,10 @@ class Windows:
                     results[name] = _doubt_behind(results[name], execution.trace, behind, state == NEW)
         if self.ids.may_repeat:
             results = {name: replace(one, rests_on=(NEW_IDS, *one.rests_on)) for name, one in results.items()}
+        for glob, why in carry.doubts.items():
+            for name in results:
+                if fnmatchcase(name, glob):
+                    results[name] = replace(results[name], reasons=(*results[name].reasons, why))
         self._retract(carry, execution.trace)
         findings = findings_of(execution.trace, results, self.names, self.cut, job)
         self._hand_on(rows, carry, still_open)

@@ -94,9 +94,10 @@ class Past:
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
 
     def _is_unrecorded(self, request: str, response: str) -> bool:
-        received = self.timeline.kind(Kind.RECEIVE)
-        expected = response in self.timeline.trace.names or bool((self.timeline.named(request) & received).any())
-        return expected and not (self.timeline.named(response) & received).any()
+        run = self.timeline.trace.whole
+        received = run.is_kind(Kind.RECEIVE)
+        expected = response in run.names or bool((run.named(request) & received).any())
+        return expected and not (run.named(response) & received).any()
 
     @property
     def method(self) -> str:

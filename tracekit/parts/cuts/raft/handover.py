@@ -9,8 +9,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.view import Raft
 from tracekit.parts.cut import Carry, Window
+from tracekit.trace.schema import Kind
 
 OWN_LOG = ("leader-append-only", "truncate-on-conflict", "commit-stability")
 """The rules about what a server removes from its log."""
@@ -44,6 +46,7 @@ class Handover:
         self.blank: dict[str, Bool] = {}
         self._behind: dict[str, Bool] = {}
         self._retract: dict[str, Bool | None] = {}
+        self._doubts: dict[str, Statement] = {}
         self.keep(self.last, self.raft.first)
 
     def keep(self, *events: Int64 | Bool) -> None:
@@ -64,7 +67,11 @@ class Handover:
         """Adds the sends of the kept receives, and the events that give all kept ones their state. Call it last."""
         raft = self.raft
         self.keep(self.send_of[self.kept & (self.send_of >= 0)])
-        for changes in (self.changes(raft.commit), raft.restart, self.changes(raft.role), self.changes(raft.term)):
+        needs_commit = self.kept & (
+            ~raft.kind(Kind.SEND) | raft.present("raft.commit") | raft.named("raft.install_snapshot")
+        )
+        self.keep(self.latest(self.changes(raft.commit), np.flatnonzero(needs_commit)))
+        for changes in (raft.restart, self.changes(raft.role), self.changes(raft.term)):
             self.keep_context(changes)
         self.keep(self.send_of[self.kept & (self.send_of >= 0)])
 
@@ -104,6 +111,10 @@ class Handover:
         if self.window.forgot:
             self.doubt(rules, at)
 
+    def give_up(self, rules: Iterable[str], why: str) -> None:
+        """Notes that windows cannot show that these rules hold. They may still find violations."""
+        self._doubts |= {f"raft.{rule}": Statement(Why.OTHER_PART, why) for rule in rules}
+
     def retract(self, rules: Iterable[str], events: Bool | None = None) -> None:
         """Notes that the new events may explain earlier violations of these rules: at some events, or anywhere."""
         for rule in rules:
@@ -113,7 +124,9 @@ class Handover:
     def carry(self) -> Carry:
         """The result, by row."""
         blank = {name: self._by_row(events & self.kept) for name, events in self.blank.items()}
-        return Carry(self._by_row(self.kept), behind=self._behind, blank=blank, retract=self._retract)
+        return Carry(
+            self._by_row(self.kept), behind=self._behind, blank=blank, retract=self._retract, doubts=self._doubts
+        )
 
     def _by_row(self, events: Bool) -> Bool:
         rows = np.zeros(len(events), np.bool_)

@@ -93,7 +93,8 @@ class LogEnds:
         lost = handover.latest(voters)
         lost = lost[(raft.voters.used[lost] < 0) & outside[lost]]
         if not handover.window.final and len(lost):  # Later windows would trust the voters that were recorded before.
-            handover.doubt(["*-quorum", "configuration-*"], np.flatnonzero(handover.new)[-1:])
+            why = f"the voters of {raft.name(lost[0])} are not recorded since {raft.event(lost[0])}"
+            handover.give_up(["*-quorum", "configuration-*"], why)
 
     def _bases(self) -> Int64:
         """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its beginning."""
@@ -234,27 +235,21 @@ class LogEnds:
         handover.doubt_forgotten(["snapshot-safety"], snapshots.at[snapshots.index < top - self.entries])
         handover.doubt_forgotten(["snapshot-safety"], applied.at[applied.index <= self.forgotten])
         if self.raft.appliers == 1 and len(unique(applied.index)) < len(applied):
-            # The rule compares applied entries if one is applied twice, and other windows compare committed ones.
-            handover.doubt(["state-machine-safety"], np.flatnonzero(handover.new)[-1:])
+            if handover.window.forgot or not handover.window.final:
+                why = "only one server records what it applies, and it applies entries again"
+                handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be cut in time")
 
     def doubt_after_conflicts(self) -> None:
         """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
-        handover, raft, logs = self.handover, self.raft, self.logs
-        if handover.window.final or self.top <= self.entries:
+        if self.handover.window.final or self.top <= self.entries:
             return
-        losses = logs.changes[logs.changes.replaced > 0]
-        lost = losses.replaced <= raft.before(raft.running_max(raft.commit))[losses.at]
-        mismatch = logs.all.per("index", "term").differ("command", "previous_term").any()
-        if (
-            mismatch
-            or (lost.any() and not logs.lag)
-            or logs.committed_entries.per("index").differ("term", "command").any()
+        for entries, values in (
+            (self.logs.all.per("index", "term"), ("command", "previous_term")),
+            (self.logs.committed_entries.per("index"), ("term", "command")),
         ):
-            handover.doubt(["leader-completeness"], self._last_plain_event())
-
-    def _last_plain_event(self) -> Int64:
-        """A new event at which no rule about leaders is broken, so that a doubt there hides no violation."""
-        return np.flatnonzero(self.handover.new & ~isin(np.arange(len(self.end)), self.raft.leaders.at))[-1:]
+            for index in entries.where(entries.differ(*values)).facts.index[:1].tolist():
+                why = f"logs conflict at entry {index}, which later parts of the run no longer have"
+                self.handover.give_up(["leader-completeness"], why)
 
     def doubt_refuted(self) -> None:
         """Finds what earlier windows took for certain, and a new event shows to rest on an incomplete recording."""
@@ -270,8 +265,9 @@ class LogEnds:
         events: Bool = isin(np.arange(len(self.end)), refuted)
         handover.retract([*OWN_LOG, *DECISIONS, "leader-completeness"], events)
         handover.retract(["commit-quorum"], ~handover.new)
+        why = f"a later event shows that the log after {raft.event(refuted[0])} was not as recorded"
         voted = raft.votes.at[events[raft.votes.at] & (raft.votes.candidate != raft.votes.voter)]
         if not logs.ends_there[voted - 1].all():
-            handover.doubt(["vote-up-to-date"], self._last_plain_event())
+            handover.give_up(["vote-up-to-date"], why)
         if (events & raft.leads).any():
-            handover.doubt(["configuration-*"], self._last_plain_event())
+            handover.give_up(["configuration-*"], why)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, unique
 from tracekit.checks.raft.state import MESSAGES, ServerStates
 from tracekit.parts.cut import first_of_each, last_of_each
 from tracekit.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover, rank_from_top
@@ -12,8 +12,10 @@ from tracekit.trace.schema import Kind
 
 LAST_SENDS = 8
 """How many sends of each channel are kept, in case they arrive twice."""
-OVERTAKEN, WAITING = 16, 256
-"""How many undelivered sends of each channel are kept: of all, and of those after the last one that has arrived."""
+OVERTAKEN = 16
+"""How many undelivered sends of each channel are kept although a later one has arrived."""
+WAITING = 1000
+"""How many other undelivered sends are kept for each receiver. It may be slow, or else it is down."""
 
 
 def hand_on_messages(handover: Handover) -> None:
@@ -38,15 +40,15 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     delivered[send_of] = True
     handover.keep(is_send & handover.window.recent[raft.rows])
     sends = np.flatnonzero(is_send)
-    channel = raft.process[sends] * (len(raft.names) + 1) + raft.peer[sends] + 1
-    rank, arrived = rank_from_top(sends, channel), delivered[sends]
-    newest = last_of_each(arrived, channel)
-    channels = unique(channel)
-    overtaken_from = np.full(len(channels), WAITING)
-    overtaken_from[np.searchsorted(channels, channel[newest])] = np.minimum(rank[newest], WAITING)
-    lost = np.flatnonzero(~arrived)
-    waits = rank[lost] < overtaken_from[np.searchsorted(channels, channel[lost])]
-    handover.keep(sends[rank < LAST_SENDS], sends[lost[waits | (rank_from_top(lost, channel[lost]) < OVERTAKEN)]])
+    channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
+    newest = np.full(len(channels), -1)
+    newest[channel[delivered[sends]]] = sends[delivered[sends]]  # Of several assignments to a cell, the last one stays.
+    handover.keep(sends[rank_from_top(sends, channel) < LAST_SENDS])
+    lost, channel = sends[~delivered[sends]], channel[~delivered[sends]]
+    is_overtaken = lost < newest[channel]
+    overtaken, waiting = lost[is_overtaken], lost[~is_overtaken]
+    handover.keep(overtaken[rank_from_top(overtaken, channel[is_overtaken]) < OVERTAKEN])
+    handover.keep(waiting[rank_from_top(raft.rows[waiting], raft.peer[waiting]) < WAITING])
     handover.keep(last_of_each(send_of >= 0, raft.process, raft.peer))
 
 
