@@ -190,8 +190,8 @@ class Members:
     @property
     def are_logged(self) -> bool:
         """Whether any log of the run has a configuration entry."""
-        sample = self.raft.sample
-        return bool((self.of_entry > 0).any() or (sample and sample.distinct("raft.entry_configurations")))
+        sample, name = self.raft.sample, "raft.entry_configurations"
+        return bool((self.of_entry > 0).any() or (sample and sample.present(name).any() and sample.distinct(name)))
 
     @cached_property
     def latest(self) -> Int64:

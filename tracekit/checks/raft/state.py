@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any
 
 import numpy as np
@@ -18,6 +18,7 @@ from tracekit.rules.timeline import Timeline
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import packed_property
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 
 NOBODY = NO_ROLE = -2
 """The process has certainly not voted; the recorded role does not exist in Raft."""
@@ -92,7 +93,7 @@ class ServerStates(Timeline):
     def sample(self) -> ServerStates | None:
         """In a part of a larger run, the view of the run's sample. It shows who records what, and not any state."""
         whole = self.trace.whole
-        return None if whole is self.trace else ServerStates(Execution(whole, self.execution.options))
+        return None if whole.process is self.trace.process else _view_of_sample(whole)
 
     def distinct(self, column: str) -> list[str]:
         """`Timeline.distinct`, in the whole run."""
@@ -319,3 +320,9 @@ class ServerStates(Timeline):
                     Why.FIELD_MISSING, f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
                 )
         return reasons
+
+
+@lru_cache(maxsize=1)
+def _view_of_sample(sample: Trace) -> ServerStates:
+    """All parts of a run share it."""
+    return ServerStates(Execution(sample))

@@ -49,6 +49,11 @@ class Handover:
         self._doubts: dict[str, Statement] = {}
         self.keep(self.last, self.raft.first)
 
+    @property
+    def is_cut(self) -> bool:
+        """Whether some event of the run is not in this window."""
+        return self.window.forgot or not self.window.final
+
     def keep(self, *events: Int64 | Bool) -> None:
         """Hands on events, given as positions or as masks."""
         for some in events:

@@ -6,6 +6,8 @@ fallen far behind keeps its own last entries, and holds back nothing else. If it
 
 from __future__ import annotations
 
+from functools import cached_property
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, unique
@@ -177,13 +179,18 @@ class LogEnds:
         written = logs.all
         handover.doubt_forgotten(["log-matching"], written.at[written.index <= self.forgotten + (self.forgotten > 0)])
         handover.doubt_forgotten(["snapshot-safety"], raft.snapshots.at[raft.snapshots.index <= self.forgotten])
-        if "raft.entry_terms" in raft.trace and (handover.window.forgot or not handover.window.final):
-            # The log is only known to end with some entry. Its writer, and so the rest, may be in another window.
-            term = np.where(snapshot >= 1, raft.numbers("raft.snapshot_term")[at], logs.ends[1][at])
-            detached = (term >= 0) & (logs.floor[at] > np.maximum(floor, 1)) & ((snapshot >= 1) | (start < 1))
-            detached &= logs.floor[at] > np.where(snapshot >= 1, snapshot, self.end[at])
-            handover.doubt(self._read_logs(*ALL_LOGS), at[detached])
+        if "raft.entry_terms" in raft.trace and handover.is_cut:  # The entry's writer may be in another window.
+            handover.doubt(self._read_logs(*ALL_LOGS), self._detached)
         handover.doubt(["leader-completeness"], raft.leaders.at[logs.log[raft.leaders.at] < 0])
+
+    @cached_property
+    def _detached(self) -> Int64:
+        """The changes after which a log is known to end with some entry, but not which entries lead up to it."""
+        logs, at = self.logs, self.logs.changes.at
+        start, snapshot, floor = logs.spans[:, LOG_FROM], logs.spans[:, SNAPSHOT], logs.floor[at]
+        term = np.where(snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at])
+        jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & ((snapshot >= 1) | (start < 1))
+        return at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
 
     def _read_logs(self, *rules: str) -> list[str]:
         """The rules, without the one about state machines if that compares applied entries."""
@@ -234,22 +241,25 @@ class LogEnds:
         snapshots = self.raft.snapshots
         handover.doubt_forgotten(["snapshot-safety"], snapshots.at[snapshots.index < top - self.entries])
         handover.doubt_forgotten(["snapshot-safety"], applied.at[applied.index <= self.forgotten])
-        if self.raft.appliers == 1 and len(unique(applied.index)) < len(applied):
-            if handover.window.forgot or not handover.window.final:
-                why = "only one server records what it applies, and it applies entries again"
-                handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be cut in time")
+        if handover.is_cut and self.raft.appliers == 1 and len(unique(applied.index)) < len(applied):
+            why = "only one server records what it applies, and it applies entries again"
+            handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be cut in time")
 
     def doubt_after_conflicts(self) -> None:
         """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
-        if self.handover.window.final or self.top <= self.entries:
-            return
-        for entries, values in (
-            (self.logs.all.per("index", "term"), ("command", "previous_term")),
-            (self.logs.committed_entries.per("index"), ("term", "command")),
-        ):
-            for index in entries.where(entries.differ(*values)).facts.index[:1].tolist():
-                why = f"logs conflict at entry {index}, which later parts of the run no longer have"
-                self.handover.give_up(["leader-completeness"], why)
+        handover, logs = self.handover, self.logs
+        written, committed = logs.all.per("index", "term"), logs.committed_entries.per("index")
+        mismatches = written.where(written.differ("command", "previous_term")).facts.index
+        conflicts = np.append(mismatches, committed.where(committed.differ("term", "command")).facts.index)
+        if len(conflicts) and self.top > self.entries and not handover.window.final:
+            why = f"logs conflict at entry {conflicts.min()}, which later parts of the run no longer have"
+            handover.give_up(["leader-completeness"], why)
+        if len(mismatches):  # Earlier windows took an index and a term for the name of one log.
+            for at in self._detached[~handover.new[self._detached] & (self.end[self._detached] >= mismatches.min())][
+                :1
+            ]:
+                why = f"logs conflict at entry {mismatches.min()}, so the log after {self.raft.event(at)} is not known"
+                handover.give_up([*OWN_LOG, *DECISIONS, "leader-completeness"], why)
 
     def doubt_refuted(self) -> None:
         """Finds what earlier windows took for certain, and a new event shows to rest on an incomplete recording."""

@@ -66,7 +66,7 @@ def _keep_news(handover: Handover, positions: Int64) -> None:
 
 def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, positions: Int64) -> None:
     """A receive without a certain send makes the checks distrust the run, so one of each sort is kept for good."""
-    raft, messages, window = handover.raft, handover.raft.execution.messages, handover.window
+    raft, messages = handover.raft, handover.raft.execution.messages
     handover.keep(last_of_each(raft.kind(Kind.RECEIVE) & (send_of < 0), raft.process, raft.peer, name))
     for receive in (*messages.uncertain[:1], *messages.ambiguous[:1]):
         same = (messages.identity[raft.rows] == messages.identity[receive]) & raft.kind(Kind.SEND)
@@ -75,7 +75,7 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
             first_of_each(same, raft.process, raft.peer),
             last_of_each(same, raft.process, raft.peer),
         )
-    if not window.forgot and window.final:
+    if not handover.is_cut:
         return
     # The send may be in another window. A client that records no sends is no such case.
     orphans = positions[messages.orphans]
