@@ -86,6 +86,6 @@ def plant_violation(source: Path, path: Path) -> None:
                 if row is not None:
                     digests[row], left = "planted", None
                     column = pa.array(digests).cast(table[DIGEST].type)
-                    table = table.set_column(table.column_names.index(DIGEST), DIGEST, column)  # noqa: PLW2901
+                    table = table.set_column(table.column_names.index(DIGEST), DIGEST, column)
             left = None if left is None else left - len(table)
             writer.write_table(table)

@@ -62,7 +62,7 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
 
 def _comparable(run: LargeRun, sample: Execution) -> frozenset[str]:
     """As `ladder.comparable`: linearizability implies the others only if each client's calls follow each other."""
-    overlap = run.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
+    overlap = run.outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
     in_turn = run.in_program_order and overlap < 0 and sample.options.causality == "sessions"
     return ladder.RELATED if in_turn else ladder.RELATED - {"consistency.linearizable"}
 

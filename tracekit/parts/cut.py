@@ -116,6 +116,7 @@ class Window:
     final: whether the run ends here.
     spare: the rows that earlier windows handed on as `Carry.spare`.
     horizon: how far the user wants windows to look back, in events.
+    is_live: whether the run is still going on, so that violations should be found at once.
     """
 
     execution: Execution
@@ -125,6 +126,7 @@ class Window:
     final: bool
     spare: Bool
     horizon: int
+    is_live: bool
 
 
 @immutable
@@ -161,6 +163,7 @@ class InTime(Cut):
     ----------
     carry: says what each one hands on to the next.
     keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among them counts.
+        One at an open row then waits for the next window.
     forgets_messages: whether the results are right only if no id of a forgotten message is used again.
     """
 

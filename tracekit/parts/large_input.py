@@ -121,14 +121,16 @@ class LargeInput:
 
     def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
         memory = self.place.engine.memory
+        if self.place.engine.workers:
+            file, formats = file.absolute(), [*map(_absolute, formats)]
         parts = parts_of(file) if file.is_dir() else [file]
         if parts and not head_of(parts[0]).startswith(MAGIC):
             piece = min(PIECE_BYTES, memory // TEXT_FACTOR)
-            return [(survey_text, (file.absolute(), [*map(_absolute, formats)], piece, self.place.scratch))]
+            return [(survey_text, (file, formats, piece, self.place.scratch))]
         if parts and set(formats) <= {NATIVE} and is_trace(parts[0]):
             estimate = file_bytes(parts[0], 0)
             rows = self._piece_rows((estimate.loaded + estimate.extra) / max(1, estimate.rows))
-            if splits := parquet_splits(file.absolute(), rows):
+            if splits := parquet_splits(file, rows):
                 return [(survey_split, (split,)) for split in splits]
         raise TracekitError(
             "TK114", "this input cannot be read in pieces", at=str(file), kind=ErrorKind.NOT_IN_PIECES,

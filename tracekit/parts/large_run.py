@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -72,14 +72,12 @@ class LargeRun:
     ----------
     weights: how many rows each row of the sample stands for.
     in_program_order: whether the sources list each process's events in their order.
-    overlap: see `client_overlap`.
     """
 
     outline: Outline
     weights: Int64
     sources: Sequence[Source]
     in_program_order: bool
-    overlap: Mapping[str, int]
 
     @property
     def events(self) -> int:
@@ -106,7 +104,10 @@ class LargeRun:
         sample = replace(sample, seq=ProgramOrder.of(sample).index, inferred=untriable((*sample.inferred, *guesses)))
         turns = sum(census.turns for census in censuses)
         concatenated = len(logs) > 1 or (len(numbering.events) > 1 and turns < len(numbering.events))
-        outline = Outline(sample, numbering.missing, numbering.is_known, concatenated, events=numbering.events)
+        overlap = largest([log.overlap for log in logs])
+        outline = Outline(
+            sample, numbering.missing, numbering.is_known, concatenated, events=numbering.events, overlap=overlap
+        )
         names = [Path(log.sample.path or "").name for log in logs]
         sources, first_row, positions = [], 0, iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
@@ -114,8 +115,7 @@ class LargeRun:
                 own = [next(positions) for _ in stretch.censuses] if numbering.positions else None
                 sources.append(Source(stretch, first_row, own, log.sample.path if names.count(name) > 1 else None))
             first_row += 0 if log.sample.kept is None else int(log.sample.kept.max(initial=-1)) + 1
-        overlap = largest([log.overlap for log in logs])
-        return cls(outline, weights.values, sources, numbering.in_order, overlap)
+        return cls(outline, weights.values, sources, numbering.in_order)
 
 
 class _Numbering:

@@ -55,7 +55,7 @@ class Merged:
     ) -> Merged:
         """The findings of one part. For the last parameters, see `Cut`."""
         held = result.verdict is Verdict.HOLDS
-        counts = held or bool(contingent and result.violations)
+        counts = (held and bool(result.rests_on)) or bool(contingent and result.violations)
         by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s)) for code in agree}
         assumed = {code: [statements] for code, statements in by_code.items() if counts or statements}
         stands = any(violation.anomaly not in contingent for violation in result.violations)
@@ -111,7 +111,8 @@ class Merged:
     def result(self) -> CheckResult:
         """Violated if one part is, else unknown if one is, and else it holds."""
         result = self.sums
-        if self.held:  # That a part had nothing to examine is not true of the run.
+        # That a part had nothing to examine is not true of the run.
+        if self.held or (self.parts > 1 and result.suspected):
             reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
             result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
         for choices in self.assumed.values():

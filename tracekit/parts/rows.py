@@ -89,16 +89,21 @@ def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -
 
 
 def _like(model: AnyColumn, column: AnyColumn | None, rows: int) -> AnyColumn:
-    if column is not None and describe(column) == describe(model):
+    if column is not None and _type_of(column) == _type_of(model):
         return column
     if column is not None and column.present.any():
-        return concatenate([column, model], [rows, len(model)]).take(np.arange(rows))
+        return concatenate([model, column], [len(model), rows]).take(len(model) + np.arange(rows))
     absent = np.zeros(rows, np.bool_)
     if isinstance(model, ListColumn):
         return ListColumn(np.zeros(rows + 1, np.int64), model.take(np.empty(0, np.int64)).items, absent)
     return Column(
         np.zeros(rows, model.dtype) if model.texts is None else np.full(rows, -1, np.int32), absent, model.texts
     )
+
+
+def _type_of(column: AnyColumn) -> list[str]:
+    steps = column.items.values() if isinstance(column, ListColumn) and isinstance(column.items, Mapping) else ()
+    return [describe(column), *map(describe, steps)]
 
 
 def compacted(trace: Trace) -> Trace:

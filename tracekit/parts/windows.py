@@ -121,13 +121,17 @@ class Windows:
             self.stop(Statement(Why.UNSUPPORTED, "a workload whose calls stand for transactions cannot be cut in time"))
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
-        window = Window(execution, state == NEW, recent, self.forgot, final, state == SPARE, self.horizon)
+        window = Window(
+            execution, state == NEW, recent, self.forgot, final, state == SPARE, self.horizon, not job.events
+        )
         carry = self.cut.carry(window)
         if self.cut.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
         deferred = np.isin(state, (SETTLED, SPARE)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
+        if self.cut.keeps_whole_run:
+            results = {name: _postpone(result, execution.trace, still_open) for name, result in results.items()}
         for glob, behind in carry.behind.items():
             for name in results:
                 if fnmatchcase(name, glob):
@@ -255,6 +259,16 @@ def _suspect(
     suspected = result.suspected or tuple(suspects[:1])
     return replace(
         result, violations=certain, violations_total=total, reasons=(*result.reasons, reason), suspected=suspected
+    )
+
+
+def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult:
+    """Leaves out the violations at open rows, which events of the next window may explain."""
+    certain = tuple(v for v in result.violations if not still_open[_rows_of(v, part)[-1:]].any())
+    if result.violations and not certain:  # What was assumed in order to explain them is judged again too.
+        return replace(result, violations=(), violations_total=0, rests_on=())
+    return replace(
+        result, violations=certain, violations_total=result.violations_total - len(result.violations) + len(certain)
     )
 
 

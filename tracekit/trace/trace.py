@@ -187,6 +187,7 @@ class Outline:
     closes_gaps: whether the gaps that a cut leaves in `seq` can be told from those of the recording.
     concatenated: whether the run's rows are one log after another.
     clocks_differ: whether messages may show that the processes do not share a clock.
+    overlap: by clock, how far a call began before its client's previous one ended, at most.
     events: by process, how many events it has. It is empty while the run goes on.
     by_column: whether other parts have events of the same period, so that messages may order more than the part shows.
     lost_send: describes a receive in some part whose send is missing or not unique, once that has been looked for.
@@ -197,6 +198,7 @@ class Outline:
     closes_gaps: bool = True
     concatenated: bool = False
     clocks_differ: bool = False
+    overlap: Mapping[str, int] = field(default_factory=dict, kw_only=True)
     events: Mapping[str, int] = field(default_factory=dict, kw_only=True)
     by_column: bool = field(default=False, kw_only=True)
     lost_send: Statement | None = field(default=None, kw_only=True)

@@ -59,7 +59,14 @@ def has_separate_objects(sample: Execution) -> bool:
         and not transactional(sample)
         and bool(trace.is_kind(Kind.INVOKE).any())
         and is_timed
+        and _keeps_program_order(sample)
     )
+
+
+def _keeps_program_order(sample: Execution) -> bool:
+    """Whether no client's clock goes back between two calls. That shows only if all its keys are seen together."""
+    outline, real_time = sample.trace.outline, sample.operations.real_time
+    return outline is None or outline.overlap.get(real_time.column or "", 0) <= (real_time.skew_ns or 0)
 
 
 def _has_keys(sample: Execution) -> bool:

@@ -23,7 +23,6 @@ from tracekit.consistency.history import History, history_of
 from tracekit.history.models import ANY, COMPUTED, Actions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, client_rows
 from tracekit.parts.cut import Carry, Window, last_of_each
-from tracekit.trace.schema import Kind
 
 NO_FENCE = BEGINNING
 AFTER_UNKNOWN = 8
@@ -42,36 +41,40 @@ def carry_registers(window: Window) -> Carry:
     recent = np.arange(len(trace)) >= len(trace) - horizon
     pending = operations.completion < 0
     abandoned = pending & ~window.new[operations.row] & ~recent[operations.row]
-    key, keys = history.keys[0], len(history.keys[1])
-    limit = np.full(keys, time[recent].min())
-    np.minimum.at(limit, key[pending & ~abandoned], operations.start[pending & ~abandoned])
-    past = _past(history, limit)
+    # A write that is yet to be listed may explain a response, if clocks differ or the rows are only nearly in order.
+    is_fresh = (time > time.max() - history.skew) | (recent & (not window.is_live))
+    unsettled = (pending & ~abandoned) | (~pending & is_fresh[operations.completion])
+    key, limit = history.keys[0], np.full(len(history.keys[1]), time[recent].min())
+    np.minimum.at(limit, key[unsettled], operations.start[unsettled])
+    past, of_action = _past(history, limit), history.actions.operation
     is_old = operations.start < past.fence[key]
-    keep = ~is_old | pending | operations.doubtful
-    keep[history.actions.operation] = ~past.forgotten | pending[history.actions.operation]
+    keep = ~is_old
+    keep[of_action] = ~past.forgotten
     keep[np.append(history.actions.malformed, history.actions.lost)] = True
     spare = abandoned & is_old
-    spare[history.actions.operation[past.maybe_needed]] = True
-    keep |= recent[operations.row] | (~pending & recent[operations.completion])
+    spare[of_action[past.maybe_needed]] = True
+    keep |= pending | operations.doubtful | recent[operations.row] | recent[operations.completion]
 
     def rows_of(chosen: Bool) -> Bool:
         rows = np.zeros(len(trace) + 1, np.bool_)
         rows[operations.invoke[chosen]] = rows[operations.completion[chosen]] = True
         return rows[:-1]
 
-    return Carry(rows_of(keep) | recent, behind={"*": _too_late(window, time, horizon)}, spare=rows_of(spare))
-
-
-def _too_late(window: Window, time: Int64, horizon: int) -> Bool:
-    """The new rows that may lie before an earlier window's fence, or that answer a call which was given up."""
-    trace, operations, late = window.execution.trace, window.execution.operations, np.zeros(len(time), np.bool_)
+    # A call that is listed long after its time may lie before a fence, and may explain an earlier violation.
     old = time[~window.new]
-    if window.forgot and len(old):
-        late = window.new & client_rows(trace) & (time < old[-horizon:].min())
-    answers = operations.completion[(operations.invoke >= 0) & window.spare[operations.invoke]]
-    answers = answers[answers >= 0]
-    late[answers] |= window.new[answers] & (trace.kind[answers] != Kind.INFO)
-    return late
+    late = window.new[operations.row] & (time[operations.row] < (old[-horizon:].min() if len(old) else BEGINNING))
+    return Carry(
+        rows_of(keep) | recent, is_fresh, {"*": rows_of(late) | _answers_given_up(window)}, rows_of(spare),
+        retract={"*": None} if late.any() else {},
+    )  # fmt: skip
+
+
+def _answers_given_up(window: Window) -> Bool:
+    """The new responses to calls that an earlier window has taken for unanswered."""
+    operations, answers = window.execution.operations, np.zeros(len(window.new), np.bool_)
+    late = (operations.invoke >= 0) & window.spare[operations.invoke] & (operations.outcome != Outcome.INFO)
+    answers[operations.completion[late]] = True
+    return answers & window.new
 
 
 @immutable
