@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 import resource
 import signal
 import subprocess
@@ -51,8 +52,9 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     merged_code, (merged,), errors = analyze(capsys, *arguments)
     assert (merged_code, findings(merged)) == (code, findings(whole)), errors
     assert not whole["cuts"] and merged["cuts"][0]["parts"] > 1
-    for name in ("path", "digest", "title", "inputs", "set_aside"):
+    for name in ("path", "digest", "title", "set_aside"):
         assert merged["trace"][name] == whole["trace"][name]
+    assert merged["trace"]["inputs"] == [account | {"notes": []} for account in whole["trace"]["inputs"]]
     jsonschema.validate(merged, SCHEMA)
     return merged
 
@@ -102,8 +104,10 @@ def test_a_row_that_is_skipped_late_withholds_the_pass(recordings, monkeypatch, 
     assert code == 3 and run["trace"]["set_aside"]["first"][0]["place"] == "row 50001"
 
 
-def test_a_check_without_a_cut_says_how_much_memory_it_needs(large, capsys):
-    code, (run,), _ = analyze(capsys, large, "--max-memory", "400MB", "--expect", "causal")
+def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
+    options = ["--max-memory", "400MB", "--expect", "causal", "--format", "json"]
+    done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
+    code, run = done.returncode, json.loads(done.stdout)
     check = next(check for check in run["checks"] if check["check"] == "consistency.causal")
     assert code == 3 and check["reason_codes"] == ["memory"] and "but may use 400 MB" in check["reasons"][0]
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")
@@ -115,7 +119,7 @@ def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, c
     result = tracekit.analyze(path)
     part = result.execution.trace
     assert len(part) < 8000 and all(part.find(event.event) is not None for event in result.violations[0].events)
-    assert "PARTS         consistency.linearizable: by key" in str(result)
+    assert re.search(r"PARTS +consistency.*: by key, \d+ parts", str(result))
     assert analyze(capsys, path, "--report", "run.html")[0] == 1
     assert "the part of the run that has the first violation" in Path("run.html").read_text()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mmap
 import os
 import threading
 import time
@@ -17,6 +18,16 @@ R = TypeVar("R")
 
 MIN_SLICE = 200_000
 """Fewer rows than this are not worth a thread."""
+THREAD_BYTES = 32 << 20
+"""The memory for a thread's stack and its first allocations."""
+
+
+def require_memory(size: int) -> None:
+    """Raises MemoryError unless this much can be allocated, before a call that could not recover from that."""
+    try:
+        mmap.mmap(-1, size, access=mmap.ACCESS_COPY).close()
+    except OSError:
+        raise MemoryError from None
 
 
 class Task(Generic[R]):
@@ -26,8 +37,9 @@ class Task(Generic[R]):
         self._error: BaseException | None = None
         self._thread = threading.Thread(target=self._run, args=(call,), daemon=True)
         try:
+            require_memory(THREAD_BYTES)  # Python waits for ever for a thread that runs out of memory as it starts.
             self._thread.start()
-        except RuntimeError:  # There is no memory for its stack.
+        except (RuntimeError, MemoryError):
             self._run(call)
 
     def _run(self, call: Callable[[], R]) -> None:

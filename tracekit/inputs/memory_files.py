@@ -22,7 +22,7 @@ from tracekit.base.immutable import immutable
 from tracekit.formats.text import coded
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import in_every_reading
-from tracekit.trace.storage import SystemPath, glob_below
+from tracekit.trace.storage import VirtualPath
 from tracekit.trace.trace import SetAsides, Trace
 
 Tree = Mapping[str, bytes | Sequence[str]]
@@ -52,7 +52,7 @@ class Origin:
     is_unwrapped: bool = False
 
 
-class MemoryPath(SystemPath):
+class MemoryPath(VirtualPath):
     """A path into a tree of files in memory, which hides whatever the disk has in its place."""
 
     tree: Tree = MappingProxyType({})
@@ -125,10 +125,6 @@ class MemoryPath(SystemPath):
         entry = self._entry()
         names = (path.name for path in Path(self).iterdir()) if entry is None or isinstance(entry, bytes) else entry
         return (self / name for name in names)
-
-    def glob(self, pattern: str, **options: Any) -> Iterator[Self]:  # type: ignore[override]
-        """Yields the paths below that match a pattern without ``**``."""
-        return glob_below(self, pattern)
 
     def open(self, mode: str = "r", *args: Any, **options: Any) -> Any:
         """Opens a file for reading."""

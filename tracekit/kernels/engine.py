@@ -14,7 +14,7 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, TypeVar
 
-import numpy as np
+from tracekit.base.threads import require_memory
 
 COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to load the first compiled one."""
@@ -24,7 +24,7 @@ MANY_TASKS = 10
 """Smaller tasks, such as one for each key, are compiled once they add up to this many times `COMPILE_FROM`."""
 
 LLVM_BYTES = 64 << 20
-"""What loading LLVM, or compiling a kernel, may allocate."""
+"""What loading LLVM, or compiling a kernel, may allocate. LLVM ends the process if it cannot."""
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -71,7 +71,7 @@ class Kernels:
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
         if not _loaded:
-            _require_memory(LLVM_BYTES)
+            require_memory(LLVM_BYTES)
         from tracekit.kernels.compiled.machine_code import MachineCode, cache_name, compile_kernel, signature
 
         types = signature(arguments)
@@ -81,7 +81,7 @@ class Kernels:
                 path = folder and folder / cache_name(function, types)
                 code = _read(path)
                 if not code and self._work >= COMPILE_FROM:
-                    _require_memory(LLVM_BYTES)
+                    require_memory(LLVM_BYTES)
                     code = compile_kernel(function, types)
                     _write(path, code)
                 if code:
@@ -90,11 +90,6 @@ class Kernels:
                 else:
                     _cache_misses.add(function)
         return _loaded.get((function, types), function)(*arguments)
-
-
-def _require_memory(size: int) -> None:
-    """Raises MemoryError unless this much can be allocated. LLVM would end the process instead."""
-    np.empty(size, np.uint8)
 
 
 def _read(path: Path | None) -> bytes | None:

@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING, Any, Self
 from tracekit.errors import TracekitError
 
 if TYPE_CHECKING:
-    SystemPath = Path
+    _SystemPath = Path
 else:
-    SystemPath = type(Path())  # Path itself can be subclassed only from Python 3.12 on
+    _SystemPath = type(Path())  # Path itself can be subclassed only from Python 3.12 on
 
 S3 = "s3://"
 BUFFER = 1 << 18
@@ -67,14 +67,25 @@ def _reaching(location: str) -> Iterator[None]:
         ) from None
 
 
-class RemotePath(SystemPath):
-    """An object, or a prefix that acts as a folder. Every method may raise TracekitError TK115."""
-
-    _listed: Any = None
+class VirtualPath(_SystemPath):
+    """A path that need not be on a disk. A subclass says how to open and list it."""
 
     def __str__(self) -> str:
         text = super().__str__()
-        return S3 + text.removeprefix("s3:").lstrip("/") if text.startswith("s3:") else text
+        return S3 + text.removeprefix("s3:").lstrip("/") if text.startswith("s3:/") else text
+
+    def glob(self, pattern: str, **options: Any) -> Iterator[Self]:  # type: ignore[override]
+        """Yields the paths below that match a pattern without ``**``."""
+        first, _, rest = pattern.partition("/")
+        for path in self.iterdir() if self.is_dir() else ():
+            if fnmatchcase(path.name, first):
+                yield from path.glob(rest) if rest else [path]
+
+
+class RemotePath(VirtualPath):
+    """An object, or a prefix that acts as a folder. Every method may raise TracekitError TK115."""
+
+    _listed: Any = None
 
     def _info(self) -> Any:
         if self._listed is None:
@@ -115,24 +126,12 @@ class RemotePath(SystemPath):
             path._listed = entry
             yield path
 
-    def glob(self, pattern: str, **options: Any) -> Iterator[Self]:  # type: ignore[override]
-        """Yields the paths below that match a pattern without ``**``."""
-        return glob_below(self, pattern)
-
     def open(self, mode: str = "r", *args: Any, **options: Any) -> Any:
         """Opens an object for reading. Only what is read is downloaded."""
         with _reaching(str(self)):
             files, key = file_system(str(self))
             stream = io.BufferedReader(_Download(files.open_input_file(key), str(self)), BUFFER)
         return stream if "b" in mode else io.TextIOWrapper(stream, "utf-8")
-
-
-def glob_below(folder: Path, pattern: str) -> Iterator[Any]:
-    """`Path.glob` without ``**``, for paths that only know how to list a folder."""
-    first, _, rest = pattern.partition("/")
-    for path in folder.iterdir() if folder.is_dir() else ():
-        if fnmatchcase(path.name, first):
-            yield from glob_below(path, rest) if rest else [path]
 
 
 class _Download(io.RawIOBase):

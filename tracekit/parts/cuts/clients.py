@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.history import history_of, transactional
 from tracekit.execution import Execution
@@ -71,7 +71,7 @@ def _keeps_program_order(sample: Execution) -> bool:
 
 def _has_keys(sample: Execution) -> bool:
     key = sample.trace.get("key")
-    return key is not None and bool(key.present.any()) and has_separate_objects(sample)
+    return key is not None and len(unique(key.values[key.present])) > 1 and has_separate_objects(sample)
 
 
 def _has_registers(sample: Execution) -> bool:
