@@ -53,8 +53,11 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch):
 
 @pytest.mark.parametrize("seed", range(6))
 def test_by_key_the_violations_and_counts_are_the_same(seed):
-    trace = history(seed, keys=8, wrong=4, initial=None, unknown=0, silent=0, values=None)
-    one, other = (result[LINEARIZABLE] for result in (whole(trace), in_parts(trace, 50)))
+    trace = history(seed, 600, keys=40, wrong=6, initial=None, unknown=0, silent=0, values=None)
+    one, other = (
+        result[LINEARIZABLE]
+        for result in (whole(trace, check=(LINEARIZABLE,)), in_parts(trace, 500, check=(LINEARIZABLE,)))
+    )
     assert other.violations and (other.examined, other.violations_total) == (one.examined, one.violations_total)
     assert {(v.summary, v.events) for v in other.violations} == {(v.summary, v.events) for v in one.violations}
 
