@@ -22,7 +22,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from benchmarks import etcd, raft
+from benchmarks import etcd, raft, registers
 from benchmarks.workloads import WORKLOADS
 
 ROW_GROUP = 1 << 20
@@ -201,6 +201,8 @@ RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "clocks-large.parquet": (partial(clocks, processes=16), 100 * MILLION),
     "clocks-large-broken.parquet": (partial(clocks, processes=16, broken=True), 100 * MILLION),
     "raft.parquet": (simulated, 42_700),
+    "register-large-broken.parquet": (partial(registers.long_history, stale=True), 50 * MILLION),
+    "register-10M-broken.parquet": (partial(registers.long_history, stale=True), 5 * MILLION),
     "raft-large.parquet": (raft.healthy, 370_000),
     "raft-large-broken.parquet": (raft.broken, 370_000),
     "raft-small.parquet": (simulated, 1_850),

@@ -26,12 +26,17 @@ def registers(calls: int, keys: int, clients: int = 10, stale: bool = False) -> 
     key, writes = random.integers(0, keys, calls), random.random(calls) < 0.5
     value = latest_writes(key, writes, random.permutation(calls) + 1)
     if stale:
-        read = np.flatnonzero(~writes[: calls * 9 // 10])[-1]
-        rivals = writes & (key == key[read])
-        newer = np.flatnonzero(rivals & (schedule.end < schedule.start[read]))[-1]
-        older = np.flatnonzero(rivals & (schedule.end < schedule.start[newer]))[-1]
-        value[read] = value[older]
+        make_stale(schedule, key, writes, value)
     return register_calls(schedule, key, writes, value)
+
+
+def make_stale(schedule: Schedule, key: Int64, writes: Bool, value: Int64) -> None:
+    """Changes the value of one late read to one that was surely overwritten."""
+    read = np.flatnonzero(~writes[: len(key) * 9 // 10])[-1]
+    rivals = writes & (key == key[read])
+    newer = np.flatnonzero(rivals & (schedule.end < schedule.start[read]))[-1]
+    older = np.flatnonzero(rivals & (schedule.end < schedule.start[newer]))[-1]
+    value[read] = value[older]
 
 
 def causal_store(calls: int, sessions: int, keys: int = 1000, replicas: int = 5, broken: bool = False) -> Calls:

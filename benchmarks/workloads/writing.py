@@ -56,5 +56,9 @@ def write_lines(path: Path, *parts: str | pa.Array, header: str = "") -> None:
 
 def write_trace(path: Path, columns: dict[str, pa.Array], model: str) -> None:
     """Writes a complete trace that claims nothing."""
-    facts = {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.run": json.dumps({"model": model})}
-    pq.write_table(pa.table(columns).replace_schema_metadata(facts), path, compression="zstd")
+    pq.write_table(pa.table(columns, metadata=trace_metadata(model)), path, compression="zstd")
+
+
+def trace_metadata(model: str) -> dict[str, str]:
+    """The metadata of such a trace."""
+    return {"tracekit.version": "1", "tracekit.complete": "true", "tracekit.run": json.dumps({"model": model})}

@@ -63,7 +63,10 @@ def history(seed, operations=120, **fixed):
             emit(client, call["kind"], calls.pop(client), call["result"])
     answers = [row for row in rows if row["kind"] == "ok"]
     for row in draw.sample(answers, how["wrong"]):
-        if row["f"] == "read":
+        if how.get("stale"):  # the value of a key's first write, long after it
+            first = next(other for other in answers if other["f"] == "write" and other["key"] == row["key"])
+            row["value"] = first["value"] if row["f"] == "read" and row["time_ns"] > first["time_ns"] else row["value"]
+        elif row["f"] == "read":
             row["value"] = draw.choice([None, *map(str, written)])
         else:
             row["kind"] = "fail"

@@ -53,7 +53,9 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch):
 
 @pytest.mark.parametrize("seed", range(6))
 def test_by_key_the_violations_and_counts_are_the_same(seed):
-    trace = history(seed, 600, keys=40, wrong=6, initial=None, unknown=0, silent=0, values=None)
+    trace = history(
+        seed, 600, keys=20, wrong=20, stale=True, terse=False, initial=None, unknown=0, silent=0, values=None
+    )
     one, other = (
         result[LINEARIZABLE]
         for result in (whole(trace, check=(LINEARIZABLE,)), in_parts(trace, 500, check=(LINEARIZABLE,)))

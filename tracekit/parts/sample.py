@@ -6,7 +6,10 @@ a cut chooses, and how they are spread over time.
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
@@ -68,15 +71,20 @@ def _first_of_each_sort(trace: Trace) -> Bool:
     """Events differ in their kind, name and function, and as far as that leaves few, in their fields and process."""
     f = trace.get("f")
     is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS
-    sorts = [trace.kind, *([_names(trace)] if "name" in trace else []), *([f.values] if f and is_named else [])]
+    sorts: list[NDArray[Any]] = [
+        trace.kind,
+        *([_names(trace)] if "name" in trace else []),
+        *([f.values] if f and is_named else []),
+    ]
     fields = np.zeros(len(trace), np.int32)
     optional = [column for column in trace.columns.values() if column.stored_valid is not None]
     for number, column in enumerate(optional, 1):
         fields += fields + column.present
         if number % 8 == 0:  # Dense codes keep this linear.
             fields = factorize(fields)[1].astype(np.int32)
-    for finer in ([fields, trace.process], [fields], []):
-        if np.count_nonzero(first := first_of_each(np.ones(len(trace), np.bool_), *sorts, *finer)) <= MAX_SORTS:
+    for finer in (2, 1, 0):
+        first = first_of_each(np.ones(len(trace), np.bool_), *sorts, *(fields, trace.process)[:finer])
+        if np.count_nonzero(first) <= MAX_SORTS:
             break
     return first
 
