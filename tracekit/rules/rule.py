@@ -64,6 +64,7 @@ class Finding:
     doubt: something else that is missing and may explain every violation except the certain ones.
     unit: what one case is called, if that differs from the rule's usual unit.
     by_unit: how many cases of each sort were examined, if there are several sorts.
+    uncompared: why nothing was compared, if other parts of the run have other processes.
     rests_on, method, facts, remark, certificate, broken_assumptions, suspected: see `CheckResult`.
     """
 
@@ -84,6 +85,7 @@ class Finding:
     certificate: Any = None
     broken_assumptions: tuple[Statement, ...] = ()
     suspected: tuple[Violation, ...] = ()
+    uncompared: Statement | None = None
 
 
 def every(
@@ -174,7 +176,9 @@ def compared(finding: Finding, groups: Groups[Any], process: Int64, subject: str
     if len(groups) < len(process):
         return finding
     apart = Statement(Why.NOTHING_EXAMINED, f"no two processes record the same {subject}, so nothing was compared")
-    return replace(finding, examined=0, reasons=(*finding.reasons, *([apart] if len(unique(process)) > 1 else [])))
+    if len(unique(process)) > 1:
+        return replace(finding, examined=0, reasons=(*finding.reasons, apart))
+    return replace(finding, examined=0, uncompared=apart if len(process) else None)
 
 
 def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
@@ -270,6 +274,8 @@ def _result(
     decided = (finding.examined or len(finding.broken)) and not len(_undecided(view, finding))
     if not decided and not reasons:
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
+    if finding.uncompared and (outline := view.execution.trace.outline) and outline.by_column:
+        reasons = (*reasons, finding.uncompared)
     listed = explained.broken[: view.execution.options.listed]
     violations = [finding.describe(case) for case in listed] if finding.describe else []
     if violations and not view.execution.derive(Gaps).could_hide_a_line:

@@ -33,7 +33,11 @@ def _for_all_instances(piece: Trace, names: tuple[str, ...] = STEPS) -> Bool:
 _by_instance = partial(ByColumn, rows=of_domain("paxos"), columns=FIELDS, fits=_fits, needs_all_sends=True)
 
 CUTS = (
-    _by_instance("by instance", ("paxos.[!v]*", "paxos.value-choice"), label=by("paxos.instance", _for_all_instances)),
+    _by_instance(
+        "by instance",
+        ("paxos.agreement", "paxos.promise-monotonic", "paxos.value-choice", "paxos.quorum", "paxos.unique-ballot"),
+        label=by("paxos.instance", _for_all_instances),
+    ),
     # A value that is submitted for any instance goes to every part, and only this rule needs it.
     _by_instance(
         "by instance, with the submitted values", ("paxos.validity",),
