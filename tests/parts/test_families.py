@@ -33,7 +33,9 @@ def compared(trace, seed):
 def simulated(name, mutant=None, seed=0):
     protocol = protocols()[name]
     nodes = max(3, min(4, protocol.default_nodes))
-    return protocol.simulate(Simulation(nodes, seed, protocol.networks[0], mutant=mutant, clients=3, operations=10), None)
+    return protocol.simulate(
+        Simulation(nodes, seed, protocol.networks[0], mutant=mutant, clients=3, operations=10), None
+    )
 
 
 @pytest.mark.timeout(300)
@@ -127,7 +129,9 @@ def test_a_send_that_is_lost_in_another_part_may_explain_a_violation():
 
 
 def test_who_is_byzantine_is_known_in_every_part():
-    executes = [f"{p} pbft.execute pbft.view=0 pbft.sequence={k} pbft.digest={p == 'c'}{k}" for k in (1, 2) for p in "abc"]
+    executes = [
+        f"{p} pbft.execute pbft.view=0 pbft.sequence={k} pbft.digest={p == 'c'}{k}" for k in (1, 2) for p in "abc"
+    ]
     assert verdicts(written(executes), "pbft.agreement", 1) == "violated, violated"
     assert verdicts(written([*executes, "nemesis fault fault.byzantine fault.process=c"]), "pbft.agreement", 1) == (
         "holds, holds"
@@ -150,7 +154,8 @@ def test_the_number_of_replicas_is_that_of_the_run():
 def transaction(txn, decision="commit"):
     about = f"commit.txn=t{txn}"
     return [
-        f'c commit.begin {about} commit.participants=["p"]', *both_ends("c", "p", "commit.vote_request", 10 * txn, about),
+        f'c commit.begin {about} commit.participants=["p"]',
+        *both_ends("c", "p", "commit.vote_request", 10 * txn, about),
         f"p commit.prepared {about} commit.vote=yes", *both_ends("p", "c", "commit.vote", 10 * txn + 1, about),
         f"c commit.decide {about} commit.decision={decision}",
     ]  # fmt: skip
@@ -179,7 +184,12 @@ def test_a_crash_that_only_another_transaction_shows_to_be_later():
 
 def test_an_expiry_that_is_known_only_through_other_messages():
     lease = "lock.name=l lock.holder=c lock.token=1"
-    lines = [f"a lock.grant {lease}", f"a lock.expire {lease}", *both_ends("a", "b", "m", 1, ""), f"b lock.extend {lease}"]
+    lines = [
+        f"a lock.grant {lease}",
+        f"a lock.expire {lease}",
+        *both_ends("a", "b", "m", 1, ""),
+        f"b lock.extend {lease}",
+    ]
     assert verdicts(written(lines), "lock.lease", 1) == "violated, unknown"
 
 
@@ -202,9 +212,13 @@ def test_locks_whose_holders_repeat_their_state_run_whole():
 
 def test_a_restart_resumes_before_the_next_command_of_any_request():
     applies = [f"a smr.apply smr.index={k} smr.command=c{k} smr.request=r{k}" for k in range(1, 6)]
-    assert verdicts(written([*applies, "a restart", *applies]), "smr.exactly-once", 2, cut="by request") == "holds, holds"
+    assert (
+        verdicts(written([*applies, "a restart", *applies]), "smr.exactly-once", 2, cut="by request") == "holds, holds"
+    )
     again = "a smr.apply smr.index=6 smr.command=c1 smr.request=r3"
-    assert verdicts(written([*applies, "a restart", *applies[1:], again]), "smr.exactly-once", 2) == "violated, violated"
+    assert (
+        verdicts(written([*applies, "a restart", *applies[1:], again]), "smr.exactly-once", 2) == "violated, violated"
+    )
     moved = [*applies, "a restart", applies[0], applies[1].replace("r2", "r1b"), again]
     assert verdicts(written(moved), "smr.exactly-once", 20) == "holds, holds"
 
@@ -213,7 +227,9 @@ def test_a_delivery_without_its_offset_may_be_about_any_partition():
     lines = ["c partition.assign partition.name=t"]
     lines += [f"c partition.deliver partition.name=t partition.offset={offset}" for offset in (2, 1)]
     assert verdicts(written(lines), "partition.order", 1) == "violated, violated"
-    assert verdicts(written([*lines, "c partition.deliver partition.name=u"]), "partition.order", 1) == "unknown, unknown"
+    assert (
+        verdicts(written([*lines, "c partition.deliver partition.name=u"]), "partition.order", 1) == "unknown, unknown"
+    )
 
 
 def test_a_node_stays_away_until_its_hosts_last_event():

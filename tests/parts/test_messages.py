@@ -91,7 +91,9 @@ def test_a_message_that_is_lost_for_good(monkeypatch):
     lost = [*message(0), message(1)[0], message(2)[0], *chatter(10)]
     pair = both(written([RELIABLE, *lost], complete=True), "channel.delivery", 6, cut="in time")
     assert pair.merged.violations_total == pair.whole.violations_total == 2
-    assert verdicts(written([RELIABLE.replace("quiescent=true", ""), *lost]), "channel.delivery", 6) == "unknown, unknown"
+    assert (
+        verdicts(written([RELIABLE.replace("quiescent=true", ""), *lost]), "channel.delivery", 6) == "unknown, unknown"
+    )
     assert verdicts(written(lost), "channel.delivery", 6) == "holds, holds"
     assert verdicts(written([*lost, message(1)[1]]), "channel.delivery", 6) == "holds, unknown"
 

@@ -8,6 +8,7 @@ unknown if it is in one, and else it holds.
     cut.py, cuts/           what a cut is; the cuts of each family
     dealing.py              cuts by a column: deals the rows out to scratch files
     ordering.py, windows.py cuts in time: puts the rows in order, and hands on what later events depend on
+    traffic.py              what is true of all messages: whether ids are used again, and whether sends are missing
     judging.py, merging.py  run the checks on one part; add up what the parts found
     schedule.py             chooses a cut for each check, and has an engine (engines.py) do the work
     runs.py                 from files to results, whole or in parts

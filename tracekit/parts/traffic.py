@@ -103,7 +103,7 @@ def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
     orphans = messages.orphans
     if names is not None and all_names is not None and names.texts is not None:
         sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
-        orphans = orphans[isin(names.values[orphans], [-1 if name is None else names.code(name) for name in sent])]
+        orphans = orphans[isin(names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent])]
     lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
     why = (f"the send of what {part.event(row)} received is missing or not unique" for row in lost)
     ids = int(np.count_nonzero(_by_id(messages, messages.sends)))
