@@ -222,12 +222,12 @@ class CheckResult:
             "reasons": list(self.reasons),
             "reason_codes": _codes(self.reasons),
             "tried": list(self.tried),
-            "suspected": [_violation_json(v) for v in self.suspected],
+            "suspected": [violation_json(v) for v in self.suspected],
             "certificate": self.certificate,
             "facts": dict(self.facts),
             "remark": self.remark,
             "violations_total": self.violations_total or len(self.violations),
-            "violations": [_violation_json(v) for v in self.violations],
+            "violations": [violation_json(v) for v in self.violations],
         }
 
 
@@ -235,7 +235,8 @@ def _codes(statements: tuple[str, ...]) -> list[str]:
     return [str(code_of(statement)) for statement in statements]
 
 
-def _violation_json(violation: Violation) -> dict[str, Any]:
+def violation_json(violation: Violation) -> dict[str, Any]:
+    """A violation's part of the JSON contract."""
     return {
         "anomaly": violation.anomaly,
         "summary": violation.summary,

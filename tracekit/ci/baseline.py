@@ -62,12 +62,17 @@ class Baseline:
                 exceeded[check.check] = str(entries[0])
         return replace(run, accepted=accepted, exceeded=exceeded)
 
+    def accepts(self, files: Sequence[str], check: CheckResult) -> bool:
+        """Whether an entry accepts what a check has found so far in the run in these files."""
+        entries = (entry for entry in self.entries if entry.check == check.check and self._covers(entry, files))
+        return any(entry.widened(check) == entry for entry in entries)
+
     def mark_gone(self, runs: Sequence[CheckedRun]) -> list[CheckedRun]:
         """For each entry whose violations are gone, marks the first run that the entry covers."""
         marked = list(runs)
         for entry in self.entries:
             if self._is_gone(entry, runs):
-                k = next(k for k, run in enumerate(runs) if self._covers(entry, run))
+                k = next(k for k, run in enumerate(runs) if self._covers(entry, run.files))
                 marked[k] = replace(marked[k], gone=(*marked[k].gone, entry.check))
         return marked
 
@@ -87,14 +92,14 @@ class Baseline:
             self.entries[self.entries.index(entries[0])] = entries[0].widened(check)
 
     def _entries(self, run: CheckedRun, check: CheckResult) -> list[Entry]:
-        return [entry for entry in self.entries if entry.check == check.check and self._covers(entry, run)]
+        return [entry for entry in self.entries if entry.check == check.check and self._covers(entry, run.files)]
 
-    def _covers(self, entry: Entry, run: CheckedRun) -> bool:
-        return all(matches(file, entry.paths, self.path.parent) for file in run.files)
+    def _covers(self, entry: Entry, files: Sequence[str]) -> bool:
+        return all(matches(file, entry.paths, self.path.parent) for file in files)
 
     def _is_gone(self, entry: Entry, runs: Sequence[CheckedRun]) -> bool:
         """Whether the check was seen to hold. One that did not run, is unknown or saw only some logs proves nothing."""
-        covered = [run for run in runs if self._covers(entry, run)]
+        covered = [run for run in runs if self._covers(entry, run.files)]
         files = [file for run in covered for file in run.files]
         all_read = all(any(matches(file, [path], self.path.parent) for file in files) for path in entry.paths)
         holding = ({c.check for c in run.result.required if c.verdict is Verdict.HOLDS} for run in covered)

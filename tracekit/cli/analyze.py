@@ -48,6 +48,7 @@ Examples:
   tracekit analyze history.log --model cas-register
   tracekit analyze run.parquet --check 'raft.*' --format json
   tracekit analyze history.edn --expect causal
+  tracekit analyze --follow n1.jsonl n2.jsonl
   tracekit analyze runs/ --format github --format junit=junit.xml
   tracekit analyze run.parquet --never 'count(raft.role == "leader" and up) >= 2'
 
@@ -160,6 +161,12 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     metavar="EVENTS",
     help="How many recent events one window hands on to the next. Default: 5000.",
 )
+@click.option("--follow", is_flag=True, help="Check logs while they grow, until they end or Ctrl-C.")
+@click.option(
+    "--state",
+    type=click.Path(dir_okay=False),
+    help="Where --follow saves its progress, to resume after a kill. Default: a file in ~/.local/state/tracekit.",
+)
 @click.option("--baseline", type=click.Path(dir_okay=False), help="Accept the known violations in this file.")
 @click.option("--update-baseline", is_flag=True, help="Add all violations to the baseline; remove those that are gone.")
 @click.option(
@@ -181,6 +188,8 @@ def command(
     engine: str | None,
     scratch: str | None,
     horizon: int | None,
+    follow: bool,
+    state: str | None,
     baseline: str | None,
     update_baseline: bool,
     config_file: str | None,
@@ -204,6 +213,24 @@ def command(
     shown, files = _destinations(outputs)
     config = _config(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
+    if follow:
+        from tracekit.cli.follow import followed, log_names, without_stories
+
+        unusable = {"--report": report, "--engine": engine not in (None, "local"), "--scratch": scratch}
+        logs = log_names(traces, unusable | {"--separate": settings["join"] is False})
+        _validate_outputs(logs, config, known, None, [*(file for _, file in files), *filter(None, [state])])
+        avoid_pandas_import()
+        resources = Resources(max_memory, horizon=horizon)
+        with limited_to(resources.memory), followed(logs, config, resources, state, shown, known) as last:
+            line = shlex.join(["tracekit", *sys.argv[1:]])
+            run = CheckedRun(replace(last, command=line, rests_on=(*last.rests_on, *config.describe(*logs))), (*logs,))
+            run = known.apply(run, widen=update_baseline) if known else run
+            _log(describe_run(run if verbose else without_stories(run), 1, style, verbose, width()), shown)
+            outcome = _deliver(Outcome([run], {}), known, update_baseline, shown, files)
+            _log(summarize(outcome, style, verbose, width(), "--report, without --follow"), shown)
+        return outcome.exit_code
+    if state:
+        raise TracekitError("TK346", "only --follow saves its progress", at="--state", help="add --follow")
     sources = find_files(traces)
     _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
     avoid_pandas_import()
@@ -234,17 +261,8 @@ def command(
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         pages += [(result, execution)] if report and execution else []
         _log(describe_run(checked[-1], among, style, verbose, width()), shown)
-    unwritten: list[TracekitError] = []
-    if known and update_baseline:
-        with _collect_error(unwritten):
-            known.write(checked)
-            _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
-    outcome = Outcome(known.mark_gone(checked) if known else checked, inputs.errors, len(inputs.skipped))
-    _print(outcome, shown)
-    for name, file in files:  # after the verdict, so that a failure here cannot hide it
-        with _collect_error(unwritten):
-            _write(outcome, name, file)
-    reported = None
+    outcome = _deliver(Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files)
+    reported, unwritten = None, list(outcome.unwritten)
     if report and pages:
         with _collect_error(unwritten), status("writing the report"):
             from tracekit.report.html import write_report
@@ -255,6 +273,23 @@ def command(
     if checked:
         _log(summarize(outcome, style, verbose, width(), reported), shown)
     return outcome.exit_code
+
+
+def _deliver(
+    outcome: Outcome, known: Baseline | None, update_baseline: bool, shown: str, files: Sequence[tuple[str, str]]
+) -> Outcome:
+    """Writes the baseline and all formats but text. Returns the outcome with the files that could not be written."""
+    unwritten: list[TracekitError] = []
+    if known and update_baseline:
+        with _collect_error(unwritten):
+            known.write(outcome.runs)
+            _warn(f"wrote {known.path}: {count(len(known.entries), 'entry')}")
+    outcome = replace(outcome, runs=known.mark_gone(outcome.runs)) if known else outcome
+    _print(outcome, shown)
+    for name, file in files:  # after the verdict, so that a failure here cannot hide it
+        with _collect_error(unwritten):
+            _write(outcome, name, file)
+    return replace(outcome, unwritten=unwritten)
 
 
 @contextmanager

@@ -219,7 +219,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
         logs = {log: files for number in numbers for log, files in runs[number].items()}
         if len(_files_of(logs)) == len(logs) and seem_one_run(list(logs)):
             with suppress(TracekitError):  # logs that cannot be joined are not one run
-                joined = _as_run(logs, config)
+                joined = as_run(logs, config)
                 for number in numbers:
                     guesses[number] = guesses[number] or (guess_separate(len(logs), partial(replace, joined)),)
     return guesses
@@ -228,7 +228,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
 def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
     files = _files_of(logs)
     try:
-        run = _as_run(logs, config)
+        run = as_run(logs, config)
     except TracekitError as error:
         inputs.errors[files[0] if files else ""] = error
     else:
@@ -239,7 +239,7 @@ def _files_of(logs: Origins) -> tuple[str, ...]:
     return tuple(dict.fromkeys(file for some in logs.values() for file in some))
 
 
-def _as_run(logs: Origins, config: Config) -> Trace:
+def as_run(logs: Origins, config: Config) -> Trace:
     """Joins the logs of one run, and applies what the user declares about it."""
     files = _files_of(logs)
     settings = config.settings(*files)

@@ -20,6 +20,7 @@ from tracekit.parts.large_run import LargeRun
 from tracekit.parts.schedule import Schedule, Sizes
 from tracekit.request import Request
 from tracekit.results import Result
+from tracekit.trace.trace import Outline
 
 
 def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes: Sizes, place: Workplace) -> Result:
@@ -43,7 +44,7 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
         place.for_report,
         run.events,
     )
-    schedule = Schedule(run, job, place, sizes, _comparable(run, sample))
+    schedule = Schedule(run, job, place, sizes, comparable_models(run.outline, run.in_program_order, sample))
     if clocks_may_differ(schedule, sample):
         schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))
     schedule.work(list(chosen), sample)
@@ -60,10 +61,10 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
     return replace(result, seconds=time.perf_counter() - started)
 
 
-def _comparable(run: LargeRun, sample: Execution) -> frozenset[str]:
+def comparable_models(outline: Outline, in_program_order: bool, sample: Execution) -> frozenset[str]:
     """As `ladder.comparable`: linearizability implies the others only if each client's calls follow each other."""
-    overlap = run.outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
-    in_turn = run.in_program_order and overlap < 0 and sample.options.causality == "sessions"
+    overlap = outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
+    in_turn = in_program_order and overlap < 0 and sample.options.causality == "sessions"
     return ladder.RELATED if in_turn else ladder.RELATED - {"consistency.linearizable"}
 
 

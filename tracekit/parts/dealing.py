@@ -109,9 +109,13 @@ def judge_blocks(blocks: Sequence[Block], cut: Cut, names: Sequence[str], job: J
 
 
 def load_part(blocks: Sequence[Block], cut: Cut, job: Job) -> Trace:
-    """Reads a part. A process whose `seq` has a gap after its last row here is declared to end early."""
+    """Reads a part."""
     assert job.scratch is not None, "rows were dealt out to it"
-    rows = job.scratch.read(blocks, job.outline.sample)
+    return part_of(job.scratch.read(blocks, job.outline.sample), cut, job)
+
+
+def part_of(rows: Trace, cut: Cut, job: Job) -> Trace:
+    """Makes rows a part. A process whose `seq` has a gap after its last row here is declared to end early."""
     if job.outline.missing and (lost := rows.get(LOST)) is not None:
         seen = np.zeros(len(rows.processes), np.int64)
         np.maximum.at(seen, rows.process, lost.values)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -93,21 +93,13 @@ class LargeRun:
         """sample: the samples of the logs, joined, and with all that is declared about the run."""
         stretches = [stretch for log in logs for stretch in log.stretches]
         censuses = [census for stretch in stretches for census in stretch.censuses]
-        numbering = _Numbering(censuses)
+        numbering = Numbering(censuses)
         weights = sample.columns[WEIGHT]
         assert isinstance(weights, Column)
         sample = without_columns(sample, [WEIGHT, LOG])
-        guesses = [guess for guess in [misspellings(sample)] if guess]
-        if not numbering.is_known and sample.run.repeats != "keep":
-            guesses.append(guess_separate_events("some events have the same `seq`, or are out of order"))
-        # The sample is a run without gaps too, so that it can be asked anything.
-        sample = replace(sample, seq=ProgramOrder.of(sample).index, inferred=untriable((*sample.inferred, *guesses)))
         turns = sum(census.turns for census in censuses)
         concatenated = len(logs) > 1 or (len(numbering.events) > 1 and turns < len(numbering.events))
-        overlap = largest([log.overlap for log in logs])
-        outline = Outline(
-            sample, numbering.missing, numbering.is_known, concatenated, events=numbering.events, overlap=overlap
-        )
+        outline = outline_of(sample, numbering, concatenated, largest([log.overlap for log in logs]))
         names = [Path(log.sample.path or "").name for log in logs]
         sources, first_row, positions = [], 0, iter(numbering.positions)
         for log, name in zip(logs, names, strict=True):
@@ -118,7 +110,19 @@ class LargeRun:
         return cls(outline, weights.values, sources, numbering.in_order)
 
 
-class _Numbering:
+def outline_of(sample: Trace, numbering: Numbering, concatenated: bool, overlap: Mapping[str, int]) -> Outline:
+    """Describes a run to its parts."""
+    guesses = [guess for guess in [misspellings(sample)] if guess]
+    if not numbering.is_known and sample.run.repeats != "keep":
+        guesses.append(guess_separate_events("some events have the same `seq`, or are out of order"))
+    # The sample is a run without gaps too, so that it can be asked anything.
+    sample = replace(sample, seq=ProgramOrder.of(sample).index, inferred=untriable((*sample.inferred, *guesses)))
+    return Outline(
+        sample, numbering.missing, numbering.is_known, concatenated, events=numbering.events, overlap=overlap
+    )
+
+
+class Numbering:
     """What the pieces say about each process's `seq`.
 
     Attributes
@@ -127,6 +131,7 @@ class _Numbering:
     missing: see `Outline`.
     in_order: whether the pieces list each process's events in program order.
     is_known: whether each event's position among those of its process is known.
+    total: one census that can take the place of all, apart from its `turns` and `overlap`.
     positions: see `Source`. It is empty if every position equals its `seq`, or if they are not known.
     """
 
@@ -149,5 +154,8 @@ class _Numbering:
             last[name] == n - 1 and (squares[name] - (n - 1) * n * (2 * n - 1) // 6) % 2**64 == 0
             for name, n in counts.items()
         )
+        sums = (self.events, first, last, {name: (n + 2**63) % 2**64 - 2**63 for name, n in squares.items()})
+        events, low, high, checksum = (np.array(list(numbers.values()), np.int64) for numbers in sums)
+        self.total = Census(tuple(self.events), events, low, high, checksum, self.in_order, 0, {})
         self.is_known = is_counted or self.in_order
         self.positions = positions if self.in_order and not is_counted else []

@@ -12,7 +12,7 @@ from tracekit.report.accounts import describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import tally
 from tracekit.report.waterfall import waterfalls
-from tracekit.results import CheckResult, Result, Verdict
+from tracekit.results import CheckResult, Result, Verdict, Violation
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import SkipKind, skip_kind
 
@@ -73,6 +73,11 @@ def explain(check: CheckResult, result: Result) -> str:
     violated = check.verdict is Verdict.VIOLATED
     text = _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
     return f"{text}\n\n{_assumptions_block(result, False, WIDTH)}"
+
+
+def render_violation(violation: Violation, style: Style, width: int) -> str:
+    """Renders one violation under the name of its check."""
+    return _violated_block(CheckResult(violations=(violation,), check=violation.check), style, width, 1)
 
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
@@ -291,7 +296,8 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
         which = f"{listed - shown} of them" if listed < check.violations_total else "them" if hidden > 1 else "it"
         listed_ones = f"; -v shows {which}" if shown < listed else ""
         examined = extent([check])
-        lines += ["", f"  {hidden:,} more{f' in {examined}' if examined else ''}{listed_ones}"]
+        number = f"{hidden:,} more" if listed else count(hidden, "violation")
+        lines += ["", f"  {number}{f' in {examined}' if examined else ''}{listed_ones}"]
     return "\n".join(line.rstrip() for line in lines)
 
 

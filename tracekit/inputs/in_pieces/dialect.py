@@ -44,10 +44,11 @@ class Dialect(ABC):
 
     processes: how many recent processes have their last events in the context.
     is_table: whether the log is CSV, where a cell may have line breaks.
+    has_intervals: whether one line has both a call and its response.
     """
 
     processes = 64
-    is_table = False
+    is_table = has_intervals = False
 
     def cut(self, data: bytes, context: bytes) -> int:
         """Returns the offset after the last record that can be read already, or 0."""

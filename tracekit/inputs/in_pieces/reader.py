@@ -114,6 +114,20 @@ class LogReader:
         """Whether the last record so far is the log's own end marker."""
         return self._stream is not None and self._stream.ended
 
+    @property
+    def held_back(self) -> bytes:
+        """The bytes after `consumed`, which wait for the end of their record."""
+        return self._pending
+
+    @property
+    def logs_calls_at_end(self) -> bool:
+        """Whether one line has both a call and its response, so that a call which is still open does not show."""
+        return self._stream is not None and self._stream.dialect.has_intervals
+
+    def drop_unfinished_line(self) -> None:
+        """Forgets the bytes after the last line feed."""
+        self._pending = self._pending[: after_last_line(self._pending)]
+
     def state(self) -> dict[str, Any]:
         """Returns plain JSON from which another reader can carry on."""
         state = {

@@ -1,0 +1,286 @@
+"""tracekit analyze --follow: opens the logs and the state, handles signals, and prints what is found."""
+
+from __future__ import annotations
+
+import glob
+import json
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+import click
+
+from tracekit.base.words import clean, count, listed
+from tracekit.ci.baseline import Baseline
+from tracekit.ci.log import defuse
+from tracekit.ci.outcome import CheckedRun
+from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
+from tracekit.errors import TracekitError
+from tracekit.follow.checker import Checker, Progress
+from tracekit.follow.follower import Follower, Status
+from tracekit.follow.inputs import Input
+from tracekit.follow.logs import Log
+from tracekit.follow.sources import Feed, Tail
+from tracekit.follow.state import StateFile, default_path, describe_task
+from tracekit.inputs.config import Config
+from tracekit.inputs.containers import is_pipe
+from tracekit.parts.analyst import HORIZON, Resources
+from tracekit.report.terminal import render_violation
+from tracekit.results import CheckResult, Result, Violation, violation_json
+from tracekit.trace.memory import BASE
+from tracekit.trace.storage import S3
+
+FINDING = "tracekit.finding/1"
+FIRST_LINE_S = 0.25
+"""In a log, the pause between two status lines starts at this and doubles."""
+
+
+def refuse(at: str, summary: str, advice: str) -> TracekitError:
+    """The error for an option or an argument that cannot be followed."""
+    return TracekitError("TK346", summary, at=at, help=advice)
+
+
+def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[str]:
+    """The logs that the arguments mean, each once. others: by name, the options that cannot be used with --follow."""
+    for option in filter(others.get, others):
+        advice = "leave it out, or analyze the logs without --follow when they have ended"
+        raise refuse(option, f"{option} cannot be used with --follow", advice)
+    names: dict[str, str] = {}
+    for argument in arguments:
+        is_glob = glob.escape(argument) != argument and not os.path.lexists(argument)
+        if argument.startswith(S3):
+            raise refuse(argument, "only local files can be followed", "leave out --follow")
+        for name in (sorted(glob.glob(argument, recursive=True)) if is_glob else [argument]) or [None]:  # noqa: PTH207
+            if name is None:
+                advice = "name the logs themselves, so that tracekit can wait for them"
+                raise TracekitError("TK343", "no file matches this pattern", at=argument, help=advice)
+            if os.path.isdir(name):  # noqa: PTH112 (it never raises)
+                raise refuse(name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}")
+            names.setdefault(os.path.realpath(name), name)
+    return list(names.values())
+
+
+@dataclass
+class Terminal:
+    """Prints violations, notes and the status. All but violations go to standard error.
+
+    Attributes
+    ----------
+    shown: the format of standard output.
+    is_known: whether the baseline accepts a violation.
+    """
+
+    shown: str = "text"
+    is_known: Callable[[Violation], bool] = lambda violation: False
+    _has_line: bool = False
+    _last: Status | None = None
+    _pause_s: float = FIRST_LINE_S
+    _due: float = 0.0
+    _told: set[str] = field(default_factory=set)
+
+    def violation(self, violation: Violation, id: str) -> None:
+        """Prints a violation."""
+        self.clear()
+        is_known = self.is_known(violation)
+        if self.shown == "jsonl":
+            finding = {"schema": FINDING, "id": id, "check": violation.check, "accepted": is_known}
+            click.echo(json.dumps(finding | {"violation": violation_json(violation)}))
+        elif not is_known:
+            text = render_violation(violation, style, width())
+            click.echo(defuse(f"{text}\n"), err=self.shown not in ("text", "github"))
+
+    def note(self, text: str) -> None:
+        """Prints a remark."""
+        self.clear()
+        click.echo(defuse(clean(f"note: {text}")), err=True)
+
+    def status(self, status: Status) -> None:
+        """Rewrites the last line of a terminal. A log gets a line now and then, and when another log falls silent."""
+        for name in sorted(set(status.missing) - self._told):
+            self.note(f"waiting for {name}, which does not exist yet")
+        self._told |= set(status.missing)
+        line, last, now = clean(describe_status(status)), self._last, time.monotonic()
+        if sys.stderr.isatty():
+            click.echo(f"\r{line[: width() - 1]}\x1b[K", err=True, nl=False, color=True)
+            self._has_line = True
+            return
+        waiting = status.silent.keys() & status.holding_back.keys()
+        is_urgent = last is not None and bool(waiting - (last.silent.keys() & last.holding_back.keys()))
+        has_changed = (last is None or _gist(last) != _gist(status)) and bool(status.events or not status.is_behind)
+        if is_urgent or (has_changed and now >= self._due):
+            click.echo(defuse(line), err=True)
+            self._last, self._due = status, now + self._pause_s
+            self._pause_s = min(2 * self._pause_s, PROGRESS_LINE_S)
+
+    def clear(self) -> None:
+        """Removes the status line from a terminal."""
+        if self._has_line:
+            click.echo("\r\x1b[K", err=True, nl=False, color=True)
+            self._has_line = False
+
+
+def _gist(status: Status) -> object:
+    return status.events, status.violations, status.is_behind, status.missing, set(status.silent)
+
+
+def describe_status(status: Status) -> str:
+    """``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s, and 310 events wait for it``."""
+    violations = count(status.violations, "violation") if status.violations else "no violations"
+    parts = [f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, {violations}"]
+    if status.missing:
+        parts.append(f"waiting for {_some(status.missing)}")
+    if status.silent:
+        names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
+        is_one, waiting = len(names) == 1, status.holding_back.get(names[0])
+        part = f"{_some(names)} {'has' if is_one else 'have'} been silent for {min(status.silent.values()):,.0f} s"
+        held = f", and {count(waiting, 'event')} {'waits' if waiting == 1 else 'wait'} for " if waiting else ""
+        parts.append(part + held + ("" if not waiting else "it" if is_one else names[0]))
+    return "; ".join(parts)
+
+
+def _some(names: Sequence[str]) -> str:
+    return listed([*names[:3], *([f"{len(names) - 3} more"] if len(names) > 3 else [])])
+
+
+def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Violation], bool]:
+    """Returns whether the baseline accepts a violation together with the earlier ones of its check."""
+    totals: dict[str, int] = {}
+
+    def is_known(violation: Violation) -> bool:
+        total = totals[violation.check] = totals.get(violation.check, 0) + 1
+        found = CheckResult(violations=(violation,), violations_total=total, check=violation.check)
+        return baseline is not None and baseline.accepts(names, found)
+
+    return is_known
+
+
+@contextmanager
+def followed(
+    names: Sequence[str], config: Config, resources: Resources, state: str | None, shown: str, known: Baseline | None
+) -> Iterator[Result]:
+    """Follows logs until they end or a signal arrives, and yields the result.
+
+    The state is removed after the block, unless there is something to resume: after SIGTERM, after an error, or after
+    Ctrl-C if the user has named the file.
+    """
+    resources.validate()
+    horizon, terminal = (
+        HORIZON if resources.horizon is None else resources.horizon,
+        Terminal(shown, _known_to(known, names)),
+    )
+    with ExitStack() as stack:
+        stack.callback(terminal.clear)
+        file = _open_state(state, names, describe_task(names, config, horizon), terminal)
+        is_over = False
+        if file:
+            stack.callback(lambda: file.close(remove=is_over))
+        progress, notes = _resume(file, state is not None, names, terminal)
+        inputs = [_open_log(log, config) for log in progress.logs]
+        for one in inputs:
+            stack.callback(one.source.close)
+        follower = Follower(inputs, Checker(progress, config, resources.memory - BASE, horizon), terminal, file)
+        received = stack.enter_context(_stopped_by_signals(follower))
+        try:
+            has_ended = follower.follow()
+        except TracekitError:
+            is_over = not progress.printed
+            raise
+        result = follower.finish()
+        for note in result.notes:
+            terminal.note(note)
+        terminal.clear()
+        yield replace(result, notes=(*notes, *result.notes))
+        is_over = has_ended or (state is None and signal.SIGTERM not in received)
+
+
+def _open_state(
+    name: str | None, names: Sequence[str], task: Mapping[str, object], terminal: Terminal
+) -> StateFile | None:
+    pipes = [log for log in names if is_pipe(Path(log))]
+    if name is not None:
+        if pipes:
+            raise refuse(f"--state {name}", "a pipe cannot be read again, so it cannot be resumed", "follow a file")
+        writable(name, "--state")
+        return StateFile(Path(name), task)
+    try:
+        if not pipes:
+            default_path(task).parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        return None if pipes else StateFile(default_path(task), task)
+    except (OSError, TracekitError) as error:
+        why = error.summary if isinstance(error, TracekitError) else f"{error.filename}: {error.strerror}"
+        terminal.note(f"this run cannot be resumed after a kill ({why}). To make it so, add --state FILE")
+        return None
+
+
+def _resume(
+    file: StateFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
+) -> tuple[Progress, tuple[str, ...]]:
+    """Returns the saved progress or a new one, and a note about that. A state that nobody named is never an error."""
+    fresh, note = Progress(list(map(Log, names))), ""
+    try:
+        saved = file.load() if file else None
+    except TracekitError as error:
+        if is_named:
+            raise
+        saved, note = None, f"starting from the beginning, because {error.summary}"
+    if saved and not is_named and (gone := [log.name for log in saved.logs if not _can_resume(log)]):
+        saved, note = None, f"starting from the beginning, because {gone[0]} no longer has the lines of an earlier run"
+    if file and saved:
+        for log, name in zip(saved.logs, names, strict=True):
+            log.name, log.has_more, log.has_ended = name, True, False
+        events, printed = sum(log.events for log in saved.logs), len(saved.printed)
+        note = f"resuming after {count(events, 'event')} and {count(printed, 'violation')}, from {file.path}"
+    if note:
+        terminal.note(note)
+    return saved or fresh, (note,) if note else ()
+
+
+def _can_resume(log: Log) -> bool:
+    tail = Tail(Path(log.name), log.position and log.position["source"])
+    try:
+        return tail.find_position()
+    finally:
+        tail.close()
+
+
+def _open_log(log: Log, config: Config) -> Input:
+    path, formats = Path(log.name), config.settings(log.name).from_
+    if log.name == "-":
+        return Input(Path("stdin"), Feed.of_pipe(None), formats)
+    source = Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
+    return Input(path, source, formats, log.position)
+
+
+@contextmanager
+def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
+    """The first Ctrl-C or SIGTERM stops following, and the next interrupts. Yields the signals that have arrived."""
+    received: list[int] = []
+
+    def stop(number: int, frame: object) -> None:
+        received.append(number)
+        follower.stop()
+        if len(received) > 1:
+            raise KeyboardInterrupt
+
+    numbers = (signal.SIGINT, signal.SIGTERM) if threading.current_thread() is threading.main_thread() else ()
+    before = {number: signal.signal(number, stop) for number in numbers}
+    try:
+        yield received
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
+def without_stories(run: CheckedRun) -> CheckedRun:
+    """The run with only the numbers of its violations, since each has been printed."""
+    checks = (
+        replace(check, violations=(), violations_total=check.violations_total or len(check.violations))
+        for check in run.result.checks
+    )
+    return replace(run, result=replace(run.result, checks=tuple(checks)))

@@ -1,0 +1,121 @@
+"""Turns the new bytes of one log into rows. This may run in a thread, while earlier rows are judged."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from tracekit.base.immutable import immutable
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.follow.sources import Chunk, Feed, Tail
+from tracekit.inputs.in_pieces import LogReader
+from tracekit.parts.census import Piece
+from tracekit.trace.parquet import MAGIC
+from tracekit.trace.trace import Trace
+
+SILENT_S = 3.0
+"""A log that has not grown for this many seconds is silent."""
+
+
+@immutable
+class Arrival:
+    """What has been read of a log in one round.
+
+    Attributes
+    ----------
+    size: how many bytes that was.
+    rows, summary: the new events, with the metadata of the log so far. None if no line is complete.
+    position: where the next round goes on, as plain JSON. None if that has not changed.
+    has_more, lost: see `Chunk`.
+    has_ended: whether the log is closed, or stops with its end marker.
+    logs_calls_at_end: whether one line has both a call and its response.
+    """
+
+    size: int
+    rows: Trace | None
+    summary: Piece | None
+    position: Mapping[str, Any] | None
+    has_more: bool
+    has_ended: bool
+    lost: str
+    logs_calls_at_end: bool
+
+
+class Input:
+    """One log that is being read. position: that of an earlier `Arrival`.
+
+    Attributes
+    ----------
+    heard: when it last grew, by `time.monotonic`.
+    """
+
+    def __init__(
+        self, path: Path, source: Tail | Feed, formats: Sequence[str], position: Mapping[str, Any] | None = None
+    ) -> None:
+        self.path, self.source, self.heard = path, source, time.monotonic()
+        self._reader = LogReader(path, formats, position and position["reader"])
+        self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
+        self._has_caught_up = self._has_grown = self._is_closed = False
+
+    @property
+    def silent_s(self) -> float:
+        """For how many seconds it has been silent, or 0."""
+        quiet = time.monotonic() - self.heard
+        return quiet if quiet >= SILENT_S else 0.0
+
+    @property
+    def is_being_written(self) -> bool:
+        """Whether it has grown just now, as opposed to having been read just now."""
+        return self._has_grown and not self.silent_s and not self._is_closed
+
+    def read(self, size: int) -> Arrival:
+        """Reads at most `size` bytes. Raises TracekitError like `LogReader`."""
+        if self._is_closed:
+            return self._arrival(None, Chunk(is_closed=True))
+        chunk = self.source.read(size)
+        if chunk.data:
+            self.heard, self._has_grown = time.monotonic(), self._has_caught_up
+        self._has_caught_up |= not chunk.has_more
+        data, self._unread = self._unread + chunk.data, b""
+        if data.startswith(MAGIC) and not self._reader.consumed:
+            hint = "leave out --follow, or record JSON Lines"
+            raise TracekitError("TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint)
+        rows = self._feed(data, chunk.is_closed)
+        if chunk.file is not None:
+            self._reader.rotate(chunk.file)
+        return self._arrival(rows, chunk)
+
+    def close(self, has_more: bool) -> Arrival:
+        """Reads what was held back. The last line of a log that goes on is left out if it lacks its line feed."""
+        if self._is_closed:
+            return self._arrival(None, Chunk(is_closed=True))
+        if has_more or self.is_being_written:
+            self._reader.drop_unfinished_line()
+        rows = self._feed(b"", True)
+        return replace(self._arrival(rows, Chunk(has_more=has_more)), has_ended=self._reader.ended and not has_more)
+
+    def _feed(self, data: bytes, is_last: bool) -> Trace | None:
+        self._is_closed = is_last
+        try:
+            return self._reader.feed(data, is_last)
+        except TracekitError as error:
+            if is_last and error.kind in (ErrorKind.EMPTY_FILE, ErrorKind.ALL_IGNORED):
+                return None
+            raise
+
+    def _arrival(self, rows: Trace | None, chunk: Chunk) -> Arrival:
+        reader, position = self._reader, None
+        if isinstance(self.source, Tail) and (chunk.data or chunk.file or rows is not None):
+            held_back = reader.held_back.decode("latin-1")
+            position = {"source": self.source.state(), "reader": reader.state(), "held_back": held_back}
+        # Through a pipe, another log may follow an end marker.
+        may_end = isinstance(self.source, Tail) or bool(self.silent_s)
+        is_marked = reader.ended and may_end and not chunk.has_more and not reader.held_back.strip()
+        summary = None if rows is None else Piece.of(rows)
+        has_ended = chunk.is_closed or is_marked
+        return Arrival(
+            len(chunk.data), rows, summary, position, chunk.has_more, has_ended, chunk.lost, reader.logs_calls_at_end
+        )
