@@ -55,7 +55,8 @@ class Merged:
     ) -> Merged:
         """The findings of one part. For the last parameters, see `Cut`."""
         held = result.verdict is Verdict.HOLDS
-        counts = (held and bool(result.rests_on)) or bool(contingent and result.violations)
+        # Where violations depend on a choice, assuming nothing is one too: the textbook's.
+        counts = (held or bool(result.violations)) if contingent else held and bool(result.rests_on)
         by_code = {str(code): tuple(s for s in result.rests_on if code_of(s) == code and _choice(s)) for code in agree}
         assumed = {code: [statements] for code, statements in by_code.items() if counts or statements}
         stands = any(violation.anomaly not in contingent for violation in result.violations)
