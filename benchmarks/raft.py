@@ -78,14 +78,14 @@ def broken(path: Path, operations: int) -> None:
 def plant_violation(source: Path, path: Path) -> None:
     """Copies a run, and changes the digest of one applied entry."""
     with pq.ParquetFile(source) as file, pq.ParquetWriter(path, file.schema_arrow, compression="zstd") as writer:
-        left: int | None = file.metadata.num_rows * 9 // 10
-        for table in map(file.read_row_group, range(file.num_row_groups)):
-            if left is not None and left < len(table):
+        applies = np.flatnonzero(file.read([DIGEST])[DIGEST].is_valid().to_numpy())
+        row = int(applies[np.searchsorted(applies[:-1], file.metadata.num_rows * 9 // 10)])
+        for group in range(file.num_row_groups):
+            table = file.read_row_group(group)
+            if 0 <= row < len(table):
                 digests = table[DIGEST].to_pylist()
-                row = next((row for row in range(max(left, 0), len(table)) if digests[row]), None)
-                if row is not None:
-                    digests[row], left = "planted", None
-                    column = pa.array(digests).cast(table[DIGEST].type)
-                    table = table.set_column(table.column_names.index(DIGEST), DIGEST, column)
-            left = None if left is None else left - len(table)
+                digests[row] = "planted"
+                column = pa.array(digests).cast(table[DIGEST].type)
+                table = table.set_column(table.column_names.index(DIGEST), DIGEST, column)
+            row -= len(table)
             writer.write_table(table)

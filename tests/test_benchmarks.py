@@ -2,8 +2,10 @@
 
 import shlex
 
+import pyarrow.parquet as pq
 import pytest
 
+from benchmarks import raft
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
@@ -71,3 +73,13 @@ def test_a_line_beside_a_peer(tmp_path, monkeypatch, peer, shown):
     monkeypatch.setattr("benchmarks.__main__.PAIRS", 1)
     ours, theirs = compare(Line("registers", "register-1.parquet", LINEAR, "PORCUPINE"), tmp_path).split("PORCUPINE")
     assert " MB" in ours and shown in theirs
+
+
+def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
+    raft.healthy(tmp_path / "long.parquet", 60, rows=500)
+    raft.plant_violation(tmp_path / "long.parquet", tmp_path / "broken.parquet")
+    paths = tmp_path / "long.parquet", tmp_path / "broken.parquet", small("raft.parquet", tmp_path, 60)
+    long, broken, simulated = (pq.read_table(path).to_pylist() for path in paths)
+    assert long == simulated
+    assert pq.read_metadata(paths[0]).num_row_groups > 2
+    assert sum(one != other for one, other in zip(long, broken, strict=True)) == 1

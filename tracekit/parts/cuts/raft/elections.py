@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, Leaders
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, votes_in_responses
@@ -75,6 +75,10 @@ def _hand_on_votes(handover: Handover) -> None:
     handover.keep(at[rank_from_top(term, who) < _terms(handover)])
     is_vote = np.append(votes.at >= 0, raft.campaigns[states])
     handover.doubt_forgotten(["one-vote-per-term"], at[is_vote & (term < _floors(handover, who, term, at)[who])])
+    # A response that names no receiver turns out to be a vote only when it arrives.
+    unaddressed = votes.at[~handover.new[votes.at] & ~raft.present("peer")[votes.at]]
+    if len(unaddressed := unaddressed[raft.named(RESPONSE)[unaddressed] & raft.kind(Kind.SEND)[unaddressed]]):
+        handover.doubt(["vote-up-to-date", "one-vote-per-term"], np.flatnonzero(isin(handover.send_of, unaddressed)))
     for unclear in raft.own_votes[1][~handover.new[raft.own_votes[1]]].tolist():
         same = (votes.voter == raft.process[unclear]) & (votes.term == raft.term[unclear])
         handover.doubt(["one-vote-per-term"], votes.at[same])

@@ -84,14 +84,16 @@ class Handover:
         """The last of `events` in the process of each of `at`, up to that position. By default, up to its end."""
         at, among = self.last if at is None else at, np.flatnonzero(events)
         found = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
-        return found[(found >= 0) & (self.raft.process[found] == self.raft.process[at])]
+        latest: Int64 = found[(found >= 0) & (self.raft.process[found] == self.raft.process[at])]
+        return latest
 
     def peaks(self, values: Int64) -> Int64:
         """Where each process first has its highest value, unless that is negative."""
         starts = np.flatnonzero(self.raft.first)
         highest = np.repeat(np.maximum.reduceat(values, starts), self.last + 1 - starts)
         at = np.flatnonzero((values == highest) & (highest >= 0))
-        return at[np.diff(self.raft.process[at], prepend=-1) != 0]
+        peaks: Int64 = at[np.diff(self.raft.process[at], prepend=-1) != 0]
+        return peaks
 
     def changes(self, values: NDArray[Any]) -> Bool:
         """Where a value differs from the one before."""

@@ -78,9 +78,9 @@ class LogEnds:
         tail = np.arange(len(self.end)) >= starts[raft.process]
         commits = tail & handover.changes(raft.commit)
         voters = handover.changes(raft.voters.used)
-        handover.keep(
-            tail & (self.moves | voters), first_of_each(commits, raft.process, logs.log, raft.commit, logs.reached)
-        )
+        reach = np.minimum(raft.commit, self.end + 1)
+        handover.keep(tail & self.moves, first_of_each(commits, raft.process, logs.log, reach, logs.reached))
+        handover.keep(*(each(tail & voters, raft.process, logs.log) for each in (first_of_each, last_of_each)))
         for field in ("voters", *LOG_FIELDS):
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
         handover.keep(handover.latest(np.minimum(*logs.ends) >= 0), handover.latest(voters))
@@ -190,7 +190,8 @@ class LogEnds:
         start, snapshot, floor = logs.spans[:, LOG_FROM], logs.spans[:, SNAPSHOT], logs.floor[at]
         term = np.where(snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at])
         jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & ((snapshot >= 1) | (start < 1))
-        return at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
+        detached: Int64 = at[jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))]
+        return detached
 
     def _read_logs(self, *rules: str) -> list[str]:
         """The rules, without the one about state machines if that compares applied entries."""
@@ -241,7 +242,12 @@ class LogEnds:
         snapshots = self.raft.snapshots
         handover.doubt_forgotten(["snapshot-safety"], snapshots.at[snapshots.index < top - self.entries])
         handover.doubt_forgotten(["snapshot-safety"], applied.at[applied.index <= self.forgotten])
-        if handover.is_cut and self.raft.appliers == 1 and len(unique(applied.index)) < len(applied):
+        again = (
+            len(unique(applied.index)) < len(applied)
+            or (applied.index < top - self.entries)[handover.new[applied.at]].any()
+        )
+        if handover.is_cut and self.raft.appliers == 1 and again:  # The rule then compares applied entries only.
+            handover.retract(["state-machine-safety"])
             why = "only one server records what it applies, and it applies entries again"
             handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be cut in time")
 

@@ -10,8 +10,8 @@ from tracekit.parts.cut import first_of_each, last_of_each
 from tracekit.parts.cuts.raft.handover import ALL_LOGS, DECISIONS, OWN_LOG, Handover, rank_from_top
 from tracekit.trace.schema import Kind
 
-LAST_SENDS = 8
-"""How many sends of each channel are kept, in case they arrive twice."""
+LAST_SENDS, LAST_OF_RAFT = 8, 48
+"""How many sends of each channel are kept in case they arrive twice. The channels between servers are the busy ones."""
 OVERTAKEN = 16
 """How many undelivered sends of each channel are kept although a later one has arrived."""
 WAITING = 1000
@@ -38,17 +38,19 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     raft = handover.raft
     is_send, delivered = raft.kind(Kind.SEND), np.zeros(len(send_of) + 1, np.bool_)
     delivered[send_of] = True
-    handover.keep(is_send & handover.window.recent[raft.rows])
     sends = np.flatnonzero(is_send)
     channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
     newest = np.full(len(channels), -1)
     newest[channel[delivered[sends]]] = sends[delivered[sends]]  # Of several assignments to a cell, the last one stays.
-    handover.keep(sends[rank_from_top(sends, channel) < LAST_SENDS])
+    most = np.where(raft.named(*MESSAGES)[sends], LAST_OF_RAFT, LAST_SENDS)
+    handover.keep(sends[(rank_from_top(sends, channel) < most) | handover.window.recent[raft.rows[sends]]])
     lost, channel = sends[~delivered[sends]], channel[~delivered[sends]]
     is_overtaken = lost < newest[channel]
     overtaken, waiting = lost[is_overtaken], lost[~is_overtaken]
     handover.keep(overtaken[rank_from_top(overtaken, channel[is_overtaken]) < OVERTAKEN])
     handover.keep(waiting[rank_from_top(raft.rows[waiting], raft.peer[waiting]) < WAITING])
+    # Without its receive, a send would pass for undelivered in the next window, and crowd out those that are.
+    handover.keep(last_of_each((send_of >= 0) & handover.kept[send_of], send_of))
     handover.keep(last_of_each(send_of >= 0, raft.process, raft.peer))
 
 
