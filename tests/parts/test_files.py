@@ -72,6 +72,24 @@ def test_a_compressed_log(recordings, monkeypatch, capsys):
     assert_same_in_parts(monkeypatch, capsys, "run.edn.gz")
 
 
+@pytest.mark.parametrize("format", ["edn", "pairs"])
+def test_a_rotated_log_is_never_put_together(format, recordings, monkeypatch, capsys):
+    path = recordings(f"register-1000-broken.{format}")
+    lines, options = path.read_bytes().splitlines(keepends=True), ["--from", f"{path}.toml"] * (format == "pairs")
+    for name, some in {
+        "app.log.2": lines[:20_001],
+        "app.log.1": lines[20_001:58_000],
+        "app.log": lines[58_000:],
+    }.items():
+        Path(name).write_bytes(b"".join(some))
+    code, (whole,), _ = analyze(capsys, "app.log*", *options)
+    force_parts(monkeypatch, 7000)
+    monkeypatch.setattr("tracekit.inputs.rotation.read_binary", None)
+    merged_code, (merged,), errors = analyze(capsys, "app.log*", *options)
+    assert (merged_code, findings(merged)) == (code, findings(whole)) and code == 1 and merged["cuts"], errors
+    assert "app.log.1:" in json.dumps(merged["checks"])
+
+
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
 def test_a_table_in_many_files(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))

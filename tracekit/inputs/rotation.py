@@ -10,9 +10,10 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import pairwise
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -23,7 +24,7 @@ from tracekit.formats.compression import SUFFIXES
 from tracekit.formats.rollovers import HOUR
 from tracekit.formats.text import BYTE_ORDER_MARKS, as_utf8, head_of, read_binary
 from tracekit.inputs.aligning import time_range
-from tracekit.inputs.memory_files import MemoryPath, Origin
+from tracekit.inputs.memory_files import MemoryPath, Origin, Tree
 from tracekit.inputs.tables import as_one_file, natural_order
 from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.columns import Column
@@ -69,20 +70,9 @@ class Rotated:
     may_be_nodes: bool = False
     evidence: str = "by their names"
 
-    def joined(self) -> MemoryPath:
+    def joined(self) -> JoinedPath:
         """Returns the whole log as one file."""
-        files = list(self.files.values())
-        contents = [read_binary(file) for file in files]
-        if all(data.startswith(MAGIC) for data in contents):
-            return as_one_file(self.live, self.live.parent, files)
-        texts = [as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents]
-        texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
-        sizes = [text.count(b"\n") for text in texts]
-        origin = Origin(
-            f"{self.live.name} ({count(len(files), 'file')})", [file.name for file in files],
-            np.repeat(np.arange(len(files)), sizes), np.concatenate([np.arange(1, size + 1) for size in sizes]),
-        )  # fmt: skip
-        return MemoryPath.of_file(self.live, b"".join(texts), origin)
+        return JoinedPath.of(self.live, list(self.files.values()))
 
     def with_gaps(self, trace: Trace) -> Trace:
         """Enters the missing files in the log's accounts, since they may hold any event."""
@@ -94,6 +84,58 @@ class Rotated:
             self.live.name, "a rotated log", "file", len(self.files) + len(names), len(self.files), 0, shapes
         )
         return replace(trace, accounts=(*trace.accounts, account))
+
+
+class JoinedPath(MemoryPath):
+    """The files of a rotated log as one. They are put together on first use, which a reader of pieces never makes."""
+
+    live: Path
+    files: Sequence[Path] = ()
+
+    @classmethod
+    def of(cls, live: Path, files: Sequence[Path]) -> JoinedPath:
+        """Returns the log with this name and these files, oldest first."""
+        path = cls(live)
+        path.live, path.files = live, files
+        return path
+
+    def absolute(self) -> JoinedPath:
+        """Returns the same log with absolute paths."""
+        return (
+            self.of(self.live.absolute(), [file.absolute() for file in self.files])
+            if self.files
+            else super().absolute()
+        )
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return JoinedPath.of, (self.live, self.files)
+
+    @cached_property
+    def tree(self) -> Tree:  # type: ignore[override]
+        """See `MemoryPath`."""
+        return self._whole.tree
+
+    @cached_property
+    def origin(self) -> Origin | None:  # type: ignore[override]
+        """See `MemoryPath`."""
+        return self._whole.origin
+
+    @cached_property
+    def _whole(self) -> MemoryPath:
+        files = self.files
+        if not files:  # It is a neighbour of the log.
+            return MemoryPath(self)
+        contents = [read_binary(file) for file in files]
+        if all(data.startswith(MAGIC) for data in contents):
+            return as_one_file(self.live, self.live.parent, files)
+        texts = [as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents]
+        texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
+        sizes = [text.count(b"\n") for text in texts]
+        origin = Origin(
+            f"{self.live.name} ({count(len(files), 'file')})", [file.name for file in files],
+            np.repeat(np.arange(len(files)), sizes), np.concatenate([np.arange(1, size + 1) for size in sizes]),
+        )  # fmt: skip
+        return MemoryPath.of_file(self.live, b"".join(texts), origin)
 
 
 def _parse(file: Path) -> _Name:

@@ -23,14 +23,14 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.formats.text import head_of
 from tracekit.inputs.config import Config
-from tracekit.inputs.memory_files import MemoryPath
 from tracekit.inputs.paths import Files
 from tracekit.inputs.readers import is_mapping
 from tracekit.inputs.reading import Reader, existing
 from tracekit.inputs.recognition import INFER, NATIVE
+from tracekit.inputs.rotation import JoinedPath
 from tracekit.inputs.runs import Inputs, read_runs
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.tables import is_trace, parts_of
+from tracekit.inputs.tables import is_trace
 from tracekit.parts.analysis import analyze_in_parts
 from tracekit.parts.engines import Engine, Local, Progress, Workplace
 from tracekit.parts.estimate import analysis_bytes, file_bytes
@@ -39,7 +39,7 @@ from tracekit.parts.rows import with_columns
 from tracekit.parts.sample import WEIGHT
 from tracekit.parts.schedule import Sizes
 from tracekit.parts.scratch import scratch_folder
-from tracekit.parts.splits import parquet_splits
+from tracekit.parts.splits import files_of, parquet_splits
 from tracekit.parts.survey import Log, log_in_memory, log_of, survey_split, survey_text
 from tracekit.results import Result
 from tracekit.trace.columns import Column
@@ -106,7 +106,10 @@ class LargeInput:
         plans: dict[Key, tuple[Path, list[Task]]] = {}
         for file, formats in files:
             try:
-                plans[str(file), tuple(formats)] = file, self._tasks(existing(file), formats)
+                plans[str(file), tuple(formats)] = (
+                    file,
+                    self._tasks(file if isinstance(file, JoinedPath) else existing(file), formats),
+                )
             except TracekitError as error:
                 self._outcomes[str(file), tuple(formats)] = error
         tasks = [task for _, some in plans.values() for task in some]
@@ -123,7 +126,7 @@ class LargeInput:
         memory = self.place.engine.memory
         if self.place.engine.workers:
             file, formats = file.absolute(), [*map(_absolute, formats)]
-        parts = parts_of(file) if file.is_dir() else [file]
+        parts = files_of(file)
         if parts and not head_of(parts[0]).startswith(MAGIC):
             piece = min(PIECE_BYTES, memory // TEXT_FACTOR)
             return [(survey_text, (file, formats, piece, self.place.scratch))]
@@ -143,7 +146,7 @@ class LargeInput:
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
         """A `Reader`. A file that cannot be read in pieces is read whole, if it fits."""
         key = str(file), tuple(formats)
-        if key not in self._outcomes or (isinstance(file, MemoryPath) and file.origin):
+        if key not in self._outcomes or isinstance(file, JoinedPath):
             self._survey([(file, formats)])
         log = self._outcomes[key]
         if isinstance(log, Log):
@@ -151,13 +154,11 @@ class LargeInput:
             return [with_columns(log.sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
-        estimate = file_bytes(file, 0)
-        if estimate.loaded <= self.place.engine.memory:
+        needed = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file])
+        if needed <= self.place.engine.memory:
             with suppress(MemoryError):
                 return read(file, formats)
-        log.found = "\n".join(
-            filter(None, (log.found, f"as a whole it needs more than {size(estimate.loaded + BASE)}"))
-        )
+        log.found = "\n".join(filter(None, (log.found, f"as a whole it needs more than {size(needed + BASE)}")))
         raise log
 
     # Checking

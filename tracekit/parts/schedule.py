@@ -32,8 +32,8 @@ from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Cutting, Verdict
 from tracekit.trace.memory import BASE
 
-PART_ROWS = 1 << 20
-"""Larger parts are no faster."""
+PART_ROWS, FEW_PARTS = 1 << 20, 24
+"""Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket."""
 BUCKETS_PER_PART = 3
 """Buckets differ in size, so there are several for each part."""
 INTERRUPTED = Statement(Why.INTERRUPTED, "interrupted")
@@ -148,7 +148,7 @@ class Schedule:
 
     def deal(self, cut: Cut) -> tuple[Deal, list[list[Block]]]:
         """Deals out the rows of a cut, and returns the blocks of each part too."""
-        rows = self.sizes.part or min(PART_ROWS, self._capacity(cut) // 2)
+        rows = self.sizes.part or min(max(PART_ROWS, self._rows(cut) // FEW_PARTS), self._capacity(cut) // 2)
         if self.place.engine.workers and not self.sizes.part:
             rows = min(rows, ceil(self._rows(cut) / (2 * self.place.engine.workers)))
         buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1

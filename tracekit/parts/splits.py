@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.immutable import immutable
+from tracekit.inputs.rotation import JoinedPath
 from tracekit.inputs.tables import partition_columns, parts_of
 from tracekit.parts.rows import without_columns
 from tracekit.parts.scratch import Block, Scratch
@@ -86,10 +87,17 @@ def _from_row(piece: Trace, first: int) -> Trace:
     return replace(piece, kept=kept, set_aside=SetAsides(piece.set_aside.counts, skipped), accounts=(*earlier, own))
 
 
+def files_of(log: Path) -> Sequence[Path]:
+    """The files of a rotated log, the parts of a table, or else the file itself. Another folder has none."""
+    if isinstance(log, JoinedPath):
+        return log.files
+    return parts_of(log) if log.is_dir() else [log]
+
+
 def parquet_splits(path: Path, piece_rows: int) -> list[RowGroups]:
     """Divides a Parquet file, or a folder with the parts of one table, into splits of about one piece."""
-    files = parts_of(path) if path.is_dir() else [path]
-    partitions = partition_columns(files, path) if path.is_dir() else {}
+    files = files_of(path)
+    partitions = partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
     splits, row = [], 0
     for number, file in enumerate(files):
         with open_parquet(file) as opened:

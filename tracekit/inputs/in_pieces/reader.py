@@ -13,15 +13,17 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.formats.compression import MAX_RATIO, SMALL, past_limit
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.pieces import after_last_line
-from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_TITLE_LINES, is_binary, open_binary, read_block
+from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_TITLE_LINES, is_binary, limit_of, open_binary, read_block
 from tracekit.inputs.drafting import Drafted
 from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.choice import choose_format, dialect_of
 from tracekit.inputs.in_pieces.stream import Stream
 from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.recognition import INFER
+from tracekit.inputs.rotation import JoinedPath
 from tracekit.trace.join import in_sequence
 from tracekit.trace.trace import Trace
 
@@ -36,22 +38,33 @@ def read_in_pieces(path: Path, formats: Sequence[str], size: int) -> Iterator[Tr
 
     The last piece has the metadata of the whole log, and may have no events.
     """
-    reader = LogReader(path, formats)
-    with open_binary(path) as stream:
+    files = path.files if isinstance(path, JoinedPath) else [path]
+    reader = LogReader(path.live if isinstance(path, JoinedPath) else path, formats)
+    with open_binary(files[0]) as stream:
         start = read_block(stream, wanted := SAMPLE if _needs_sample(formats) else HEAD, path)
         start += stream.readline(MAX_FIRST_LINE) if len(start) == wanted else b""
-    reader.choose(start, can_open=True)
+    reader.choose(start, can_open=len(files) == 1)
     del start
-    with open_binary(path) as stream:
-        is_last = False
-        while not is_last:
-            data = read_block(stream, max(size, 1), path)
-            is_last = len(data) < max(size, 1)
-            piece = reader.feed(data, is_last)
+    for file in files:
+        reader.rotate(file)
+        for data, ends in _blocks(file, max(size, 1)):
+            piece = reader.feed(data, ends and file is files[-1])
             del data
             if piece is not None:
                 yield piece
             del piece
+
+
+def _blocks(file: Path, size: int) -> Iterator[tuple[bytes, bool]]:
+    """Yields the contents of a file, and whether they end there. Raises TracekitError TK114 for a compression bomb."""
+    limit, total, ends = max(SMALL, MAX_RATIO * limit_of(file)[0]), 0, False
+    with open_binary(file) as stream:
+        while not ends:
+            data = read_block(stream, size, file)
+            total, ends = total + len(data), len(data) < size
+            if total > limit:
+                raise past_limit(str(file), limit)
+            yield data, ends
 
 
 def _needs_sample(formats: Sequence[str]) -> bool:
