@@ -66,7 +66,7 @@ class Windows:
         """
         if self.stopped:
             return []
-        columns = [name for name in piece.columns if name in (LOST, *self.cut.columns(job.outline.sample))]
+        columns = {LOST, *self.cut.columns(job.outline.sample)}
         new = where(without_columns(piece, piece.columns.keys() - columns), self.cut.rows(piece))
         if not self._follows(new) or (not len(new) and (self.kept is None or not final)):
             return []

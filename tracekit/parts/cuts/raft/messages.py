@@ -27,7 +27,7 @@ def hand_on_messages(handover: Handover) -> None:
     name = np.where(raft.named(*(known for known in raft.trace.names if known.startswith("raft."))), name, -1)
     handover.keep(last_of_each(np.ones(len(name), np.bool_), raft.process, raft.trace.kind[raft.rows], name))
     handover.keep(last_of_each(raft.named(*MESSAGES) & raft.kind(Kind.SEND), raft.process, raft.peer, name))
-    if raft.execution.messages.identified:
+    if raft.execution.messages.identified and not handover.window.final:
         _keep_in_flight(handover, send_of)
         _keep_news(handover, positions)
     _hand_on_unmatched(handover, send_of, name, positions)
