@@ -2,6 +2,7 @@
 
 import random
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
@@ -13,6 +14,7 @@ from tracekit.parts.cut import ByColumn, Cut, InTime
 from tracekit.parts.cuts import cuts_of
 from tracekit.parts.windows import Windows
 from tracekit.results import Verdict
+from tracekit.trace.trace import SetAside, SetAsides
 
 LINEARIZABLE = "consistency.linearizable"
 
@@ -82,6 +84,14 @@ def test_a_first_value_that_another_part_writes_does_not_hold():
 def test_a_response_that_names_another_key_does_not_hold(rows):
     trace = calls(busy("x", 1, 2) + "c1 invoke write x 5; c1 ok write y 5;" + busy("y", 10, 2))
     assert whole(trace).verdict is in_parts(trace, rows).verdict is Verdict.UNKNOWN
+
+
+def test_a_skipped_row_is_not_taken_for_the_half_of_a_call_in_each_part():
+    """One skipped row cannot account for two calls that lack their responses, although each part has only one."""
+    halves = "".join(f"c1 invoke read {key};" + operations(f"c1 write {key} 1") for key in "xy")
+    trace = calls(operations("c1 write x 1") + halves + operations("c2 write x 2", "c2 read x 1", "c2 write y 1"))
+    trace = replace(trace, set_aside=SetAsides.of([SetAside("log:3", "the pattern does not match")]))
+    assert whole(trace).verdict is in_parts(trace, 8).verdict is Verdict.UNKNOWN
 
 
 def test_the_model_is_inferred_once():

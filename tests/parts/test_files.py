@@ -131,6 +131,31 @@ def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")
 
 
+def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordings, monkeypatch):
+    monkeypatch.setattr(analyst, "BASE", 395_000_000)
+    monkeypatch.setattr("tracekit.parts.large_input.BASE", 395_000_000)
+    result = tracekit.analyze(recordings("register-1000.parquet"), expect="causal", max_memory="400MB")
+    assert result and result["consistency.causal"].implied_by == "consistency.linearizable"
+    assert not result["consistency.linearizable"].required
+
+
+@pytest.mark.parametrize(
+    "failing", ["tracekit.parts.analyst.read_runs", "tracekit.consistency.linearizability.check._judge"]
+)
+def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, monkeypatch):
+    module, _, name = failing.rpartition(".")
+    usual = getattr(importlib.import_module(module), name)
+
+    def unless_large(first, *more, **named):
+        if name == "read_runs" or len(first.trace) > 40_000:
+            raise MemoryError
+        return usual(first, *more, **named)
+
+    monkeypatch.setattr(failing, unless_large)
+    monkeypatch.setattr("tracekit.parts.schedule.PART_ROWS", 20_000)
+    assert tracekit.analyze(recordings("register-1000-broken.parquet")).exit_code == 1
+
+
 def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, capsys):
     force_parts(monkeypatch, 7000)
     path = recordings("register-1000-broken.parquet")

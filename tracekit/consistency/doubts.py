@@ -145,6 +145,8 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
     trace, operations = execution.trace, execution.operations
     if _skips_fields(trace) or not (operations.invoke >= 0).any():
         return False
+    if trace.outline:  # A part has only some of the operations, but counts all skipped rows.
+        return False
     shapes = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     skipped = max(trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes))
     order, halves = execution.program_order, (operations.invoke < 0) | (operations.completion < 0)

@@ -17,7 +17,7 @@ from tracekit.parts.clocks import clocks_may_differ
 from tracekit.parts.engines import Workplace
 from tracekit.parts.judging import Job
 from tracekit.parts.large_run import LargeRun
-from tracekit.parts.schedule import Schedule, Sizes
+from tracekit.parts.schedule import LINEARIZABLE, Schedule, Sizes
 from tracekit.request import Request
 from tracekit.results import Result
 from tracekit.trace.trace import Outline
@@ -47,6 +47,9 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
     schedule = Schedule(run, job, place, sizes, comparable_models(run.outline, run.in_program_order, sample))
     if clocks_may_differ(schedule, sample):
         schedule.job = replace(job, outline=replace(run.outline, clocks_differ=True))
+    if LINEARIZABLE in applicable and schedule.needs_help(sample):
+        chosen[LINEARIZABLE] = applicable[LINEARIZABLE]
+        schedule.job = replace(schedule.job, required=job.required | {LINEARIZABLE})  # It must not be skipped.
     schedule.work(list(chosen), sample)
     results = request.label(schedule.results, required, sample)
     not_checked = _describe_skipped(schedule.skipped) + describe_unchecked(

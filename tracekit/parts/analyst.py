@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Self
 
 from tracekit import analysis
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import facts_of
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
@@ -22,7 +21,7 @@ from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.runs import Inputs, read_runs
 from tracekit.inputs.settings import Settings
 from tracekit.parts.engines import Progress
-from tracekit.parts.estimate import analysis_bytes, file_bytes
+from tracekit.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.results import Result
 from tracekit.trace.memory import BASE, MINIMUM, allowed
 from tracekit.trace.trace import Trace
@@ -136,8 +135,7 @@ class Analyst:
             )
         if len(trace) < MIN_CUT or analysis_bytes(trace) <= self._room:
             result = check_whole(Execution(trace, options), settings, progress)
-            ran_out = any(facts_of(why).get("exhausted") for check in result.required for why in check.reasons)
-            if not ran_out or len(trace) < MIN_CUT:
+            if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_CUT:
                 return result
             del result
             gc.collect()

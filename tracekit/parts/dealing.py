@@ -13,10 +13,10 @@ import numpy as np
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement
 from tracekit.execution import Execution
-from tracekit.parts.cut import LATER, SHARED, UNREAD, ByColumn, Cut, Labels
+from tracekit.parts.cut import LATER, SHARED, UNREAD, ByColumn, Cut, Labels, all_columns, all_rows
 from tracekit.parts.judging import Findings, Job, collect_garbage, findings_of, judge
 from tracekit.parts.large_run import Source
-from tracekit.parts.rows import LOST, as_part
+from tracekit.parts.rows import LOST, as_part, without_columns
 from tracekit.parts.scratch import Block, Scratch
 from tracekit.trace.trace import Outline, Trace
 
@@ -116,6 +116,8 @@ def load_part(blocks: Sequence[Block], cut: Cut, job: Job) -> Trace:
 
 def part_of(rows: Trace, cut: Cut, job: Job) -> Trace:
     """Makes rows a part. A process whose `seq` has a gap after its last row here is declared to end early."""
+    if cut.rows is all_rows and cut.columns is all_columns:  # It is the run itself.
+        return without_columns(rows, [LOST])
     if job.outline.missing and (lost := rows.get(LOST)) is not None:
         seen = np.zeros(len(rows.processes), np.int64)
         np.maximum.at(seen, rows.process, lost.values)

@@ -10,8 +10,10 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
 from tracekit.formats.compression import compression_of
+from tracekit.results import CheckResult
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.trace import Trace
@@ -86,3 +88,8 @@ def _table_bytes(file: Path) -> FileBytes:
             values += 3 * chunk.total_uncompressed_size if chunk.physical_type == "BYTE_ARRAY" else 0
     total = meta.num_rows * (PER_EVENT + PER_ABSENT_VALUE * meta.num_columns) + round(values)
     return FileBytes(total // 3, total - total // 3, meta.num_rows)
+
+
+def ran_out_of_memory(result: CheckResult) -> bool:
+    """Whether an allocation failed, so that an estimate was too low."""
+    return any(facts_of(reason).get("exhausted") for reason in result.reasons)

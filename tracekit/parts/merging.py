@@ -96,7 +96,7 @@ class Merged:
         self.stands |= other.stands
         return [violation for _, violation in fresh]
 
-    def doubt(self, reason: Statement, *steps: str) -> None:
+    def doubt(self, reason: str, *steps: str) -> None:
         """Notes why the check cannot be said to hold. Its violations stand."""
         self.sums = replace(self.sums, reasons=_few((reason,), self.sums.reasons), tried=_few(steps, self.sums.tried))
 

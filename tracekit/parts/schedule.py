@@ -13,16 +13,16 @@ from functools import cached_property
 from math import ceil
 
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why, has_code
+from tracekit.base.statements import Statement, Why, code_of, has_code
 from tracekit.base.words import size
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
 from tracekit.parts.cut import LATER, ByColumn, Cut, InTime
-from tracekit.parts.cuts import cuts_of
+from tracekit.parts.cuts import WHOLE, cuts_of
 from tracekit.parts.dealing import Deal, deal_later, deal_source, judge_blocks, pack_buckets, rows_in
 from tracekit.parts.engines import Progress, Workplace
-from tracekit.parts.estimate import analysis_bytes
-from tracekit.parts.judging import Findings, Job, add_findings
+from tracekit.parts.estimate import analysis_bytes, ran_out_of_memory
+from tracekit.parts.judging import Findings, Job, add_findings, judge
 from tracekit.parts.large_run import LargeRun
 from tracekit.parts.merging import Merged
 from tracekit.parts.ordering import consistent_pieces, in_time
@@ -36,6 +36,7 @@ PART_ROWS, FEW_PARTS = 1 << 20, 24
 """Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket."""
 BUCKETS_PER_PART = 3
 """Buckets differ in size, so there are several for each part."""
+LINEARIZABLE = "consistency.linearizable"
 INTERRUPTED = Statement(Why.INTERRUPTED, "interrupted")
 
 
@@ -84,34 +85,60 @@ class Schedule:
         untried = {name: self._choose(name, sample) for name in turn}
         try:
             while untried := self._undecided(untried):
-                first = next(iter(untried.values()))[0]
-                together: dict[Cut, list[str]] = {}
-                for name, cuts in untried.items():
-                    if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
-                        together.setdefault(cuts[0], []).append(name)
-                self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
-                self._allow_for_lost_sends(together)
-                done = {name for some in together.values() for name in some}
-                untried = {name: cuts[1:] if name in done else cuts for name, cuts in untried.items()}
+                done = self._try_next_cut(untried)
+                untried |= {name: self._after(name, untried[name], sample) for name in done}
         except KeyboardInterrupt:
-            self.results |= {
-                name: CheckResult(reasons=(INTERRUPTED,)) for name in untried if not self._is_decided(name)
-            }
+            interrupted = [name for name in untried if not self._is_decided(name)]
+            self.results |= dict.fromkeys(interrupted, CheckResult(reasons=(INTERRUPTED,)))
         self._undecided({name: [] for name in turn})
+
+    def _try_next_cut(self, untried: Mapping[str, list[Cut]]) -> list[str]:
+        """Works through the next cut of the first check, and returns the checks that have shared that work."""
+        first = next(iter(untried.values()))[0]
+        together: dict[Cut, list[str]] = {}
+        for name, cuts in untried.items():
+            if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
+                together.setdefault(cuts[0], []).append(name)
+        names = [name for some in together.values() for name in some]
+        try:
+            self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
+            self._allow_for_lost_sends(together)
+        except MemoryError:  # The other checks may still fit.
+            self.results |= dict.fromkeys(names, _ran_out(f"cutting the run {first.name}"))
+        return names
+
+    def needs_help(self, sample: Execution) -> bool:
+        """Whether a required model does not fit in memory, although it would follow from linearizability."""
+        weaker = self.job.required & ladder.implied(LINEARIZABLE)
+        fits = (self._bytes(self._whole(name, sample)) <= self.place.engine.memory for name in weaker)
+        return LINEARIZABLE in self.models and not all(fits)
 
     # Choosing
 
     def _choose(self, name: str, sample: Execution) -> list[Cut]:
         """The cuts to try. One part is best if it fits, unless there are workers to share the work."""
-        cuts = [cut for cut in cuts_of(name) if cut.fits(sample)]
-        whole, divided = next(cut for cut in cuts if type(cut) is Cut), [cut for cut in cuts if type(cut) is not Cut]
+        whole, memory = self._whole(name, sample), self.place.engine.memory
+        divided = self._divided(name, sample)
         if self.sizes.part:
             return divided or [whole]
-        if (needed := self._bytes(whole)) <= self.place.engine.memory:
-            return [*(cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)), whole]
+        if (needed := self._bytes(whole)) <= memory:
+            shared = [cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)]
+            return [*shared, WHOLE if self._bytes(WHOLE) <= memory else whole]
         if not any(cut.proves for cut in divided):
-            self._note(name, _too_large("it cannot be cut into parts, and", needed, self.place.engine.memory))
+            self._note(name, _too_large("it cannot be cut into parts, and", needed, memory))
         return divided
+
+    def _after(self, name: str, cuts: list[Cut], sample: Execution) -> list[Cut]:
+        """The cuts that are left after the first. If one part took more memory than was estimated, several may not."""
+        was_underestimated = type(cuts[0]) is Cut and name in self.results and ran_out_of_memory(self.results[name])
+        return self._divided(name, sample) if was_underestimated else cuts[1:]
+
+    def _divided(self, name: str, sample: Execution) -> list[Cut]:
+        return [cut for cut in cuts_of(name) if type(cut) is not Cut and cut.fits(sample)]
+
+    def _whole(self, name: str, sample: Execution) -> Cut:
+        """The rows and columns that a check needs if it runs in one part."""
+        return next(cut for cut in cuts_of(name) if type(cut) is Cut and cut.fits(sample))
 
     def _undecided(self, untried: Mapping[str, list[Cut]]) -> dict[str, list[Cut]]:
         """Draws what follows from the ladder, and returns the checks that are worth another cut."""
@@ -165,30 +192,24 @@ class Schedule:
         deal, parts = self.deal(cut)
         findings: Findings = {name: Merged() for name in names}
         largest, capacity = max(map(rows_in, parts), default=0), self._capacity(cut)
-        fitting = [blocks for blocks in parts if self.sizes.part or rows_in(blocks) <= capacity]
+        tasks = [(blocks, cut, names, self.job) for blocks in parts if self.sizes.part or rows_in(blocks) <= capacity]
+        doubts = [CheckResult(reasons=deal.doubts)]
+        if len(tasks) < len(parts):
+            what, needed = f"its largest part has {largest:,} events, and", round(largest * self._row_bytes(cut))
+            doubts.append(_too_large(what, needed, self.place.engine.memory))
         try:
-            for more in self.place.tasks(
-                f"checking {cut.name}", _judge_or_refuse, [(b, cut, names, self.job) for b in fitting]
-            ):
+            for more in self.place.tasks(f"checking {cut.name}", _judge_or_refuse, tasks):
                 add_findings(findings, more, self.job)
                 _pass_on_interruption(more)
-        except KeyboardInterrupt:
-            for merged in findings.values():
-                merged.doubt(INTERRUPTED)
-            raise
-        finally:
-            for merged in findings.values():
-                if len(fitting) < len(parts):
-                    needed = round(largest * self._row_bytes(cut))
-                    refusal = _too_large(
-                        f"its largest part has {largest:,} events, and", needed, self.place.engine.memory
-                    )
-                    merged.doubt(Statement(Why.MEMORY, refusal.reasons[0]), *refusal.tried)
-                for reason in (*deal.doubts, *deal.excuses):
-                    merged.excuse(reason)
-                for reason in deal.doubts:
-                    merged.doubt(reason)
-            self._record(cut, findings, len(parts), largest)
+        except KeyboardInterrupt:  # The violations so far are worth showing.
+            doubts.append(CheckResult(reasons=(INTERRUPTED,)))
+        for merged in findings.values():
+            for reason in (*deal.doubts, *deal.excuses):
+                merged.excuse(reason)
+            for why, steps in ((why, doubt.tried) for doubt in doubts for why in doubt.reasons):
+                merged.doubt(why, *steps)
+        self._record(cut, findings, len(parts), largest)
+        _pass_on_interruption(findings)
         self.place.scratch.remove(deal.blocks)
 
     def _in_windows(self, cuts: Mapping[Cut, Sequence[str]]) -> None:
@@ -237,7 +258,7 @@ class Schedule:
     def _record(self, cut: Cut, findings: Findings, parts: int, largest: int) -> None:
         judged = []
         for name, merged in findings.items():
-            result = merged.result()
+            result = merged.result() if merged.parts or merged.sums.reasons else self._without_rows(name)
             if merged.skipped and not result.violations:
                 self.skipped[name] = Why.BUDGET
             elif cut.proves or result.violations:
@@ -247,6 +268,12 @@ class Schedule:
         if judged:
             horizon = self.sizes.horizon if isinstance(cut, InTime) else None
             self.cuts.append(Cutting(cut.name, tuple(sorted(judged)), parts, largest, horizon))
+
+    def _without_rows(self, name: str) -> CheckResult:
+        """The result of a check whose cut chooses no rows. That may be because a field is missing."""
+        sample = Execution(replace(self.job.outline.sample, outline=self.job.outline), self.job.options)
+        reasons = judge(sample, self.job, [name]).get(name, CheckResult()).reasons
+        return CheckResult(applicable=False, reasons=tuple(why for why in reasons if code_of(why) == Why.FIELD_MISSING))
 
     def _note(self, name: str, result: CheckResult) -> None:
         """Keeps the better of two results. Of two that are unknown, one that lacked memory says less."""
@@ -266,6 +293,11 @@ def _too_large(what: str, needed: int, available: int) -> CheckResult:
     return CheckResult(reasons=(Statement(Why.MEMORY, why),), tried=(step,))
 
 
+def _ran_out(what: str) -> CheckResult:
+    why = Statement(Why.MEMORY, f"{what} takes more memory than there is", exhausted=True)
+    return CheckResult(reasons=(why,), tried=("allow more with --max-memory",))
+
+
 def _pass_on_interruption(findings: Findings) -> None:
     """A check answers Ctrl-C with a result, but the work on the other parts must end too."""
     if any(has_code(merged.sums.reasons, Why.INTERRUPTED) for merged in findings.values()):
@@ -277,8 +309,7 @@ def _judge_or_refuse(blocks: Sequence[Block], cut: Cut, names: Sequence[str], jo
     try:
         return judge_blocks(blocks, cut, names, job)
     except MemoryError:
-        why = Statement(Why.MEMORY, f"a part of {rows_in(blocks):,} events takes more memory than there is")
-        return {name: Merged(CheckResult(reasons=(why,), tried=("allow more with --max-memory",))) for name in names}
+        return {name: Merged(_ran_out(f"a part of {rows_in(blocks):,} events")) for name in names}
 
 
 def _judge_in_time(
@@ -300,9 +331,9 @@ def _judge_in_time(
             if progress:
                 progress("checking in time", done := done + len(piece), run.events)
     except (KeyboardInterrupt, MemoryError) as error:
-        why = Statement(Why.MEMORY, "a window takes more memory than there is")
+        end = _ran_out("a window") if isinstance(error, MemoryError) else CheckResult(reasons=(INTERRUPTED,))
         for one in windows:
-            one.stop(why, "allow more with --max-memory") if isinstance(error, MemoryError) else one.stop(INTERRUPTED)
+            one.stop(end.reasons[0], *end.tried)
     finally:
         gc.unfreeze()
     return [replace(one, kept=None) for one in windows]

@@ -77,7 +77,7 @@ class Windows:
         finally:
             collect_garbage(len(rows))
 
-    def stop(self, reason: Statement, *steps: str) -> None:
+    def stop(self, reason: str, *steps: str) -> None:
         """Gives up. The violations so far stand."""
         self.stopped, self.kept = True, None
         for name in self.names:
