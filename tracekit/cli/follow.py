@@ -56,10 +56,11 @@ def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[st
         is_glob = glob.escape(argument) != argument and not os.path.lexists(argument)
         if argument.startswith(S3):
             raise refuse(argument, "only local files can be followed", "leave out --follow")
-        for name in (sorted(glob.glob(argument, recursive=True)) if is_glob else [argument]) or [None]:  # noqa: PTH207
-            if name is None:
-                advice = "name the logs themselves, so that tracekit can wait for them"
-                raise TracekitError("TK343", "no file matches this pattern", at=argument, help=advice)
+        matches = sorted(glob.glob(argument, recursive=True)) if is_glob else [argument]  # noqa: PTH207
+        if not matches:
+            advice = "name the logs themselves, so that tracekit can wait for them"
+            raise TracekitError("TK343", "no file matches this pattern", at=argument, help=advice)
+        for name in matches:
             if os.path.isdir(name):  # noqa: PTH112 (it never raises)
                 raise refuse(name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}")
             names.setdefault(os.path.realpath(name), name)

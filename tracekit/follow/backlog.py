@@ -252,8 +252,8 @@ class Backlog:
         past.sample, past.clock, past.clocks_differ = self.outline.sample, self.clock, self.outline.clocks_differ
         if "message" not in self.rows:
             return
-        lost = np.flatnonzero(chosen & self._awaits_send) if not self.rows.numbered and not past.lost_send else ()
-        if len(lost):
+        # In a numbered log, `seq` shows what is lost.
+        if not (self.rows.numbered or past.lost_send) and len(lost := np.flatnonzero(chosen & self._awaits_send)):
             why = f"the send of what {self.rows.event(int(lost[0]))} received is missing"
             past.lost_send = Statement(Why.EVENTS_MISSING, why)
         wanted = np.zeros(len(self._traffic), np.bool_)

@@ -71,6 +71,7 @@ class Checker:
     ----------
     room: the bytes that kept rows and their analysis may take.
     required: the checks that decide, as far as the run has shown.
+    measuring: those of them that lack a bound to judge by, and are therefore left out.
     ahead, holding_back: see `Backlog`.
     """
 
@@ -78,6 +79,7 @@ class Checker:
         self.progress, self.config, self.room, self.horizon = progress, config, room, horizon
         self.settings = config.settings(*(log.name for log in progress.logs))
         self.required: frozenset[str] = frozenset()
+        self.measuring: frozenset[str] = frozenset()
         self.ahead: set[str] = set()
         self.holding_back: dict[str, int] = {}
         self._outdated: set[type[Group]] = {Windows, Collected}
@@ -143,7 +145,8 @@ class Checker:
         request = Request.of(settings.check, settings.expect, settings.all, sample)
         applicable = request.applicable(sample)
         chosen, required = request.choose(applicable, sample)
-        names = set(chosen) if settings.all else set(required)
+        self.measuring = frozenset(name for name in required if not settings.all and chosen[name].only_measures(sample))
+        names = set(chosen) if settings.all else required - self.measuring
         if progress.past.sample is None:
             progress.groups = []
         elif set(sample.trace.byzantine) != set(progress.past.sample.byzantine):

@@ -21,6 +21,8 @@ from tracekit.parts.merging import identity
 from tracekit.results import Result, Verdict, Violation
 
 POLL_S = 0.1
+REST = 1
+"""After judging ahead, the follower rests this many times as long as that took."""
 MAX_READ, TEXT_FACTOR = 1 << 24, 25
 """The most bytes that one round reads. There must be room for this many times as much."""
 GRACE_S = 2.0
@@ -126,7 +128,7 @@ class Follower:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
             violations, made_window = self.checker.advance()
-            self._judge_due = 0.0 if made_window else 2 * time.monotonic() - started
+            self._judge_due = 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
             self._is_saved = False
             self._print(violations)
             if made_window and not gc.get_freeze_count():

@@ -123,8 +123,7 @@ def whole_run(logs: Sequence[Log], config: Config) -> Trace:
 
 
 def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> Trace:
-    declared = {trace.declaring(config.settings(name).complete, None): (name,) for name, trace in traces.items()}
-    run = as_run(declared, config)
+    run = as_run({log.declaring(config.settings(name).complete, None): (name,) for name, log in traces.items()}, config)
     for log in logs:
         if log.lost:
             entry = SetAside(log.name, LOST_LINES, log.lost)

@@ -92,11 +92,12 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     for name in (applicable.keys() & models) - decided.keys():
         if (answer := ladder.follows(name, decided, models)) is not None:
             results[name] = answer
+    left_out = sorted(applicable.keys() - results.keys() - (required - checker.measuring))
+    results |= dict.fromkeys(checker.measuring & required, CheckResult(applicable=False))
     why = Statement(Why.OTHER_PART, "in a long run that is followed, it is decided only by consistency.linearizable")
     results |= {name: CheckResult(reasons=(why,), tried=(AFTERWARDS,)) for name in required - results.keys()}
-    left_out = sorted(applicable.keys() - results.keys())
-    not_checked = (f"{', '.join(left_out)}: optional, and not followed (--all follows them)",) if left_out else ()
-    not_checked += describe_unchecked(applicable, sample, [], 0)
+    phrases = [f"{', '.join(left_out)}: not followed, since they decide nothing (--all follows them)"]
+    not_checked = (*(phrases if left_out else ()), *describe_unchecked(applicable, sample, [], 0))
     result = conclude(request, sample, request.label(results, required, sample), not_checked, "")
     events = sum(log.events for log in logs)
     return replace(result, trace=replace(result.trace, events=events), cuts=tuple(map(_cutting, groups)))

@@ -27,12 +27,14 @@ class History:
     prefix: prepended to every key on the servers, so that keys start empty and no existing data is touched.
     outcomes: how many operations ended in ok, fail and info.
     errors: how many operations ended with each error.
+    listener: is given each event with its number, in their order. It must not wait.
     """
 
     def __init__(self, run: Run) -> None:
         self.prefix = f"tracekit-{secrets.token_hex(4)}-"
         self.outcomes: Counter[str] = Counter()
         self.errors: Counter[str] = Counter()
+        self.listener: Callable[[Mapping[str, Any], int], None] = lambda event, number: None
         self._builder = TraceBuilder(run=run)
         self._lock = threading.Lock()
         # Times are comparable with those in server logs, but a wall clock step cannot reorder operations.
@@ -41,7 +43,8 @@ class History:
     def add(self, event: Mapping[str, Any]) -> None:
         """Records an event at the current time."""
         with self._lock:
-            self._builder.add({**event, "time_ns": self._epoch + time.monotonic_ns()})
+            event = {**event, "time_ns": self._epoch + time.monotonic_ns()}
+            self.listener(event, self._builder.add(event))
             if event["kind"] in ("ok", "fail", "info"):
                 self.outcomes[event["kind"]] += 1
             if event.get("error"):

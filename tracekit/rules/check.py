@@ -31,6 +31,7 @@ class Check:
         required if so, and does not run otherwise.
     why_not: says why the check has nothing to examine, for a user who asked for it by name. It may return an empty
         string, which leaves the usual sentence.
+    only_measures: whether the check has no verdict in a run, because the bound that it judges is not declared.
     """
 
     name: str
@@ -42,6 +43,7 @@ class Check:
     search: bool = False
     asked: Callable[[Options], bool] | None = None
     why_not: Callable[[Execution], str] | None = field(default=None, kw_only=True)
+    only_measures: Callable[[Execution], bool] = field(default=lambda execution: False, kw_only=True)
 
     @property
     def family(self) -> str:

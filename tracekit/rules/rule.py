@@ -240,7 +240,10 @@ def rule(
             return _result(family, finding, explained, finding.unit or unit, needs, method)
 
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
-        return check(name, applies=occurs, columns=columns, measured=measured, declared=declared or decides)(judge)
+        return check(
+            name, applies=occurs, columns=columns, measured=measured, declared=declared or decides,
+            only_measures=lambda execution: declared is not None and not declared(execution),
+        )(judge)  # fmt: skip
 
     return register
 

@@ -28,7 +28,14 @@ def command_for(dialect: str, summary: str) -> click.Command:
 
 
 def _run(
-    dialect: str, url: str | None, isolation: str, workload: str, output: str, then: str | None, **given: Any
+    dialect: str,
+    url: str | None,
+    isolation: str,
+    workload: str,
+    output: str,
+    then: str | None,
+    follow: bool,
+    **given: Any,
 ) -> int:
     require("sqlalchemy")
     from tracekit.record.databases.recording import record
@@ -48,4 +55,6 @@ def _run(
     run = Run(system=dialect, n=None if url else 1, claims=claims(dialect, isolation, load.workload.model))
     if not run.claims:
         click.echo(f"{isolation} promises nothing about the total. To judge it anyway: analyze --expect linearizable")
-    return record_and_save(partial(record, dialect, url, isolation, load, faults), run, load, output, then)
+    return record_and_save(
+        partial(record, dialect, url, isolation, load, faults), run, load, output, bool(then), follow
+    )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 import sys
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -62,6 +63,7 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
         option("--timeout", Seconds(), "1s", "How long a client waits for an answer."),
         option("-o --output", click.Path(dir_okay=False), "history.parquet", "Where to write the history."),
         option("--then", click.Choice(["analyze"]), None, "Analyse the history, and exit with that code."),
+        click.Option(["--follow"], is_flag=True, help="Show violations while recording. Implies --then analyze."),
     ]
 
 
@@ -69,7 +71,7 @@ def _names(text: str) -> list[str]:
     return text.replace(",", " ").split()
 
 
-def _run(system: System, workload: str, output: str, then: str | None, **given: Any) -> int:
+def _run(system: System, workload: str, output: str, then: str | None, follow: bool, **given: Any) -> int:
     from tracekit.record.recording import Load, Plan, record
     from tracekit.trace.run import Run
 
@@ -77,11 +79,17 @@ def _run(system: System, workload: str, output: str, then: str | None, **given: 
     servers = {name: value for name in ("endpoints", "start", "faults") if (value := given.pop(name, None))}
     plan = Plan(system, Load(system.workloads[workload], **given), options=own, **servers)
     _validate(plan)
-    return record_and_save(partial(record, plan), Run(system=system.name, n=plan.start), plan.load, output, then)
+    run = Run(system=system.name, n=plan.start)
+    return record_and_save(partial(record, plan), run, plan.load, output, bool(then), follow)
 
 
 def record_and_save(
-    record: Callable[[History, Callable[[str], None]], None], run: Run, load: Load, output: str, then: str | None
+    record: Callable[[History, Callable[[str], None]], None],
+    run: Run,
+    load: Load,
+    output: str,
+    analyze: bool,
+    follow: bool,
 ) -> int:
     """Calls ``record(history, say)``, and writes the history however that ends. Returns the exit code."""
     from tracekit.record.history import History
@@ -93,9 +101,13 @@ def record_and_save(
     writable(output, "-o")
     avoid_pandas_import()
     command = shlex.join(["tracekit", *map(without_passwords, sys.argv[1:])])
-    history = History(replace(run, model=load.workload.model, command=command))
-    say = narrator()
-    with interruptible() as shield:
+    run = replace(run, model=load.workload.model, command=command)
+    history, say, analyze = History(run), narrator(), analyze or follow
+    with ExitStack() as stack, interruptible() as shield:
+        if follow:
+            from tracekit.cli.record._following import showing_violations
+
+            stack.enter_context(showing_violations(history, run, say))
         try:
             with show_rates(history, say):
                 record(history, say)
@@ -113,8 +125,8 @@ def record_and_save(
             found=next(iter(history.errors), "no call returned"),
             help="check the endpoints and the client, or allow more time with --timeout and --duration",
         )
-    click.echo("" if then else f"next: tracekit analyze {shlex.quote(output)}")
-    return run_analyze([output]) if then else 0
+    click.echo("" if analyze else f"next: tracekit analyze {shlex.quote(output)}")
+    return run_analyze([output]) if analyze else 0
 
 
 def _validate(plan: Plan) -> None:
