@@ -84,11 +84,15 @@ def check(
     search: bool = False,
     asked: Callable[[Options], bool] | None = None,
     why_not: Callable[[Execution], str] | None = None,
+    only_measures: Callable[[Execution], bool] = lambda execution: False,
 ) -> Callable[[CheckFunction], CheckFunction]:
     """Registers a function as a check; see `Check` for the parameters."""
 
     def register(function: CheckFunction) -> CheckFunction:
-        REGISTERED[name] = Check(name, function, applies, columns, measured, declared, search, asked, why_not=why_not)
+        REGISTERED[name] = Check(
+            name, function, applies, columns, measured, declared, search, asked,
+            why_not=why_not, only_measures=only_measures,
+        )  # fmt: skip
         return function
 
     return register
