@@ -16,7 +16,8 @@ TABLE = """[csv]
 [operation]
 process = "client"
 f = "f"
-value = "value"
+argument = "value"
+answer = "value"
 start = { column = "start", unit = "ms" }
 end = { column = "end", unit = "ms" }
 """

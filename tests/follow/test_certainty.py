@@ -52,7 +52,9 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
 
 @pytest.mark.parametrize("horizon", [2, 5000])
 def test_a_write_may_come_later_by_the_skew(horizon):
-    pieces = [piece for k in range(1, 16) for piece in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))]
+    pieces = [
+        piece for k in range(1, 16) for piece in (call("c2", "read", k, 100 * k), call("c1", "write", k, 100 * k + 9))
+    ]
     result, screen = follow({"a": Script([*pieces, END])}, horizon, skew=10e-9)
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
@@ -93,7 +95,8 @@ def test_a_check_without_a_cut_in_time_prints_what_new_values_cannot_explain():
 def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     Path("m.toml").write_text(TABLE)
     rows = [f"c{k % 2},write,{k % 3},{10 * k},{10 * k + 5}\n" for k in range(60)]
-    pieces = ["client,f,value,start,end\n" + "".join(rows) + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
+    start = "client,f,value,start,end\n" + "".join(rows)
+    pieces = [start + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
     result, screen = follow({"a.csv": Script(piece.encode() for piece in pieces)}, from_=("m.toml",))
     assert result.verdict is Verdict.HOLDS and not screen.violations
     pieces[-1] = "c0,write,8,690,800\n"
@@ -108,6 +111,23 @@ def test_windows_print_each_violation_once(is_split):
     result, screen = follow({str(of): Script([*in_rounds(60, 6, stale, of), END]) for of in names}, horizon=6)
     assert culprits(screen) == [f"c2:{2 * k - 1}" for k in stale] and screen.early >= 4
     assert result[LINEARIZABLE].violations_total == 5 and result.cuts[0].parts > 3 and result.cuts[0].largest < 120
+
+
+@pytest.mark.parametrize(("read", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.VIOLATED)])
+def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, verdict):
+    def use(key, f, value, time):  # Only the invocation names the key.
+        given = None if f == "read" else value
+        return line("c1", "invoke", time, f=f, key=key, value=given) + line("c1", "ok", time + 1, f=f, value=value)
+
+    keys = [use(key, "write", 1, 10 * key) + use(key, "write", 2, 10 * key + 5) for key in range(100)]
+    pieces = [b"".join(keys[k : k + 15]) for k in range(0, 100, 15)]
+    last = use("named", "write", 1, 2000) + use(3, "read", read, 2010)
+    result, screen = follow({"a": Script([*pieces, last, b"", END])}, horizon=5)
+    assert result.verdict is verdict and result.cuts[0].largest < 80
+    assert [violation.anomaly for violation in screen.violations] == ([] if verdict else ["unwritten-value"])
+    assert all(
+        "had been overwritten since" in violation.summary for violation in (*screen.violations, *result.violations)
+    )
 
 
 def test_weaker_models_follow_from_the_windows():

@@ -126,7 +126,11 @@ def test_it_resumes_after_a_kill_and_a_rotation():
     append(LOG, rounds(80, 90, stale=[80]) + END)
     with following(*arguments) as third:
         assert third.end() == 1
-    assert [run.culprits for run in (first, second, third)] == [["c2:9", "c2:75", "c2:117"], ["c2:119", "c2:149"], ["c2:159"]]
+    assert [run.culprits for run in (first, second, third)] == [
+        ["c2:9", "c2:75", "c2:117"],
+        ["c2:119", "c2:149"],
+        ["c2:159"],
+    ]
     result = third.objects[-1]
     assert "resuming after 316 events and 5 violations" in result["notes"][0]
     assert result["trace"]["events"] == 356 and not states()

@@ -35,7 +35,10 @@ def test_samples_at_random_paces(horizon, is_split, share):
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
     pieces = [data[start : start + len(data) // 4 + 1] for start in range(0, len(data), len(data) // 4 + 1)]
-    state, work = StateFile(tmp_path / "state", dict.fromkeys(("tool", "logs", "settings"), "") | {"schema": "tracekit.state/1"}), follower.Follower._work
+    state, work = (
+        StateFile(tmp_path / "state", dict.fromkeys(("tool", "logs", "settings"), "") | {"schema": "tracekit.state/1"}),
+        follower.Follower._work,
+    )
 
     def work_and_reload(self, is_behind):
         work(self, is_behind)

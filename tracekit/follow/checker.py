@@ -19,9 +19,10 @@ from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
 from tracekit.follow.backlog import ENOUGH, LOGICAL, Backlog, Past, may_have_calls
-from tracekit.follow.groups import MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
+from tracekit.follow.groups import LINEARIZABLE, MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
 from tracekit.follow.inputs import Arrival
 from tracekit.follow.logs import Log, with_unknown_calls
+from tracekit.follow.shelf import WindowsByKey
 from tracekit.inputs.config import Config
 from tracekit.parts.analysis import comparable_models
 from tracekit.parts.cut import InTime
@@ -36,11 +37,12 @@ from tracekit.results import CheckResult, Violation
 from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
 
-LINEARIZABLE = "consistency.linearizable"
 FIRST_WINDOW, MAX_BACKLOG = 10, 100
 """In horizons: the size of the first window, and how many rows may wait for a log that is behind."""
 LISTED = 200
 """How many violations of a check are described in one window."""
+MIN_TRIES, TRIED_ROWS, MAX_CULPRITS = 5, 1_000_000, 5000
+"""A backlog is searched for further culprits this often, or until this many rows have been judged."""
 AHEAD_BUDGET_S = 1.0
 """The budget of a search when judging ahead. The windows and the end have the user's."""
 REST = 4
@@ -54,6 +56,8 @@ class Progress:
     Attributes
     ----------
     certain: by check, the result with the certain violations that judging ahead has found.
+    culprits: the latest responses that were found not to be linearizable.
+    has_more_culprits: whether a window may have had more of them than were looked for.
     printed: by the id of each violation that has been printed, its check.
     """
 
@@ -61,6 +65,8 @@ class Progress:
     past: Past = field(default_factory=Past)
     groups: list[Group] = field(default_factory=list)
     certain: dict[str, CheckResult] = field(default_factory=dict)
+    culprits: list[str] = field(default_factory=list)
+    has_more_culprits: bool = False
     printed: dict[str, str] = field(default_factory=dict)
 
 
@@ -194,6 +200,8 @@ class Checker:
             if fresh := feed(group, window, job, False):
                 later = _look_ahead(before, backlog.rows, job)
                 violations += _confirm(group, fresh, later, window)
+            if isinstance(before, WindowsByKey) and any(merged.moments for merged in group.findings.values()):
+                violations += self._further_culprits(before, backlog, job)
         backlog.hand_on(chosen, window)
         for name in {violation.check for violation in violations}:
             self.progress.certain.pop(name, None)  # The windows have it now, and may take it back.
@@ -214,6 +222,22 @@ class Checker:
                 self.progress.certain[name] = result
                 if result.implied_by not in self.required:
                     violations += [replace(violation, check=name) for violation in result.violations]
+            if isinstance(group, WindowsByKey) and (LINEARIZABLE in self.progress.certain or self.progress.culprits):
+                violations += self._further_culprits(group, backlog, job)
+        return violations
+
+    def _further_culprits(self, windows: WindowsByKey, backlog: Backlog, job: Job) -> list[Violation]:
+        """Returns the violations that remain if the responses which have been blamed count as unknown."""
+        progress, violations = self.progress, list[Violation]()
+        for _ in range(min(LISTED, max(MIN_TRIES, TRIED_ROWS // max(1, len(backlog))))):
+            excused = replace(windows, excused=tuple(progress.culprits), findings={})
+            found = self._certain_results(excused, backlog, job).get(LINEARIZABLE, CheckResult()).violations
+            fresh = [one for one in found if one.events and one.events[-1].event not in progress.culprits]
+            if not fresh:
+                return violations
+            progress.culprits = [*progress.culprits, *(one.events[-1].event for one in fresh)][-MAX_CULPRITS:]
+            violations += fresh
+        progress.has_more_culprits = True
         return violations
 
     def _certain_results(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
@@ -288,7 +312,7 @@ def _settled(name: str, result: CheckResult, backlog: Backlog) -> list[Violation
 
 
 def _has_examined_enough(result: CheckResult) -> bool:
-    return max(result.examined.values(), default=0) >= ENOUGH
+    return sum(result.examined.values()) >= ENOUGH
 
 
 def _proven(violations: Sequence[Violation], result: CheckResult, group: Group) -> list[Violation]:

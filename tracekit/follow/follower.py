@@ -27,7 +27,7 @@ MAX_READ, TEXT_FACTOR = 1 << 24, 25
 """The most bytes that one round reads. There must be room for this many times as much."""
 GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
-SAVE_S, SAVE_REST = 1.0, 20
+SAVE_S, SAVE_REST = 1.0, 50
 """Between two saves lie this many seconds, and this many times as long as the last one took."""
 MAX_PRINTED = 100_000
 """The ids of this many printed violations are remembered."""
@@ -103,7 +103,7 @@ class Follower:
                 reading = Task(self._read) if is_behind else None
                 self._work(is_behind)
                 if not is_behind:
-                    time.sleep(POLL_S)
+                    time.sleep(max(0.0, started + POLL_S - time.monotonic()))
         finally:
             gc.unfreeze()
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import size
 from tracekit.execution import Execution
+from tracekit.follow.shelf import WindowsByKey
 from tracekit.parts.cut import UNREAD, ByColumn, Cut, InTime
 from tracekit.parts.cuts import cuts_of
 from tracekit.parts.dealing import part_of
@@ -20,6 +21,7 @@ from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.trace import Trace
 
+LINEARIZABLE = "consistency.linearizable"
 AFTERWARDS = "analyze the logs without --follow when they have ended"
 MORE_MEMORY = "allow more with --max-memory"
 
@@ -108,7 +110,8 @@ def look_ahead(group: Group, piece: Trace, job: Job) -> dict[str, CheckResult]:
 
 def copy_of(windows: Windows) -> Windows:
     """Returns windows that can be fed without changing these. What is immutable is shared."""
-    shared = (windows.cut, windows.kept, *(merged.sums for merged in windows.findings.values()))
+    shelf = windows.shelf if isinstance(windows, WindowsByKey) else ()
+    shared = (windows.cut, windows.kept, *shelf, *(merged.sums for merged in windows.findings.values()))
     return deepcopy(windows, {id(value): value for value in shared})
 
 
@@ -135,7 +138,8 @@ def assign(groups: list[Group], names: Collection[str], sample: Execution, seen:
         has_missed = seen is not None and bool(cut.rows(seen).any())
         own = next((group for group in groups if group.cut is cut and not group.stopped), None)
         if own is None:
-            groups.append(Windows(cut, [name], horizon, 0) if isinstance(cut, InTime) else Collected(cut, [name]))
+            windows = WindowsByKey if name == LINEARIZABLE else Windows
+            groups.append(windows(cut, [name], horizon, 0) if isinstance(cut, InTime) else Collected(cut, [name]))
             if has_missed:
                 groups[-1].stop(late, AFTERWARDS)
             continue

@@ -162,6 +162,8 @@ def _encode(value: Any, tables: list[pa.Buffer]) -> Any:
     def members(names: Any) -> dict[str, Any]:
         return {name: _encode(getattr(value, name), tables) for name in names}
 
+    if value is None or type(value) in (str, int, bool, float):
+        return value
     match value:
         case Guess():
             parts = (value.code, value.chosen, value.evidence, value.declare, value.frozen().alternatives, value.facts)

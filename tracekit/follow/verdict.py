@@ -11,23 +11,24 @@ from tracekit.base.words import listed
 from tracekit.consistency import ladder
 from tracekit.execution import Execution, Options
 from tracekit.follow.backlog import Backlog
-from tracekit.follow.checker import LISTED, Checker, feed, with_open_ends
-from tracekit.follow.groups import AFTERWARDS, Group
+from tracekit.follow.checker import LISTED, MAX_CULPRITS, Checker, Progress, feed, with_open_ends
+from tracekit.follow.groups import AFTERWARDS, LINEARIZABLE, Group
 from tracekit.follow.logs import Log, whole_run
+from tracekit.follow.shelf import WindowsByKey
 from tracekit.parts.analysis import comparable_models
 from tracekit.parts.analyst import check_whole
 from tracekit.parts.judging import Job
-from tracekit.parts.merging import Merged
+from tracekit.parts.merging import Merged, identity
 from tracekit.parts.windows import Windows
 from tracekit.request import Request
-from tracekit.results import CheckResult, Cutting, Result, TraceSummary, Verdict
+from tracekit.results import CheckResult, Cutting, Result, TraceSummary, Verdict, Violation
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
 from tracekit.weighing import weigh
 
 
 def final_result(checker: Checker, is_cut_short: bool) -> Result:
-    """Returns the result with up to `LISTED` violations of each check.
+    """Returns the result with more violations of each check than other results list.
 
     is_cut_short: whether the run goes on beyond what has been read.
     """
@@ -37,21 +38,19 @@ def final_result(checker: Checker, is_cut_short: bool) -> Result:
     if not any(log.events for log in logs):
         return _without_events(logs)
     is_whole = not is_cut_short and all(log.summary and log.sample.complete and not log.lost for log in logs)
-    if progress.past.sample is None and is_whole:
-        return _analyze_whole(checker, False)
+    result = _analyze_whole(checker, is_cut_short) if progress.past.sample is None else None
+    if result is not None and is_whole and all(violation.check != LINEARIZABLE for violation in result.violations):
+        return result
     backlog = checker.backlog()
     job = checker.plan(backlog)
-    if is_whole:
-        running = {name for group in progress.groups if not group.stopped for name in group.names}
-        progress.certain = {name: result for name, result in progress.certain.items() if name not in running}
-    else:  # An end that is missing excuses more than it can explain.
-        checker.judge_ahead(progress.groups, backlog, job)
-    if progress.past.sample is None:
-        result = _analyze_whole(checker, is_cut_short)
-    else:
-        result = _finish_windows(checker, backlog, job, is_cut_short)
-    checks = (_with_certain(check, progress.certain) for check in result.checks)
-    return replace(result, checks=tuple(_doubt_pass(check, logs) for check in checks))
+    # An end marker that is missing excuses more than it can explain, so what is certain without one is noted first.
+    groups = [group for group in progress.groups if not is_whole or isinstance(group, WindowsByKey)]
+    ahead = checker.judge_ahead(groups, backlog, job)
+    running = {name for group in progress.groups if not group.stopped for name in group.names}
+    certain = {name: found for name, found in progress.certain.items() if not is_whole or name not in running}
+    result = _finish_windows(checker, backlog, job, is_cut_short) if result is None else result
+    checks = (_doubt_pass(_with_certain(check, certain), logs) for check in result.checks)
+    return replace(result, checks=tuple(_with_all_culprits(check, ahead, progress) for check in checks))
 
 
 def _without_events(logs: Sequence[Log]) -> Result:
@@ -128,6 +127,20 @@ def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> Che
     if earlier is None or check.verdict is not Verdict.UNKNOWN or has_code(check.reasons, Why.AMBIGUOUS):
         return check
     return replace(earlier, check=check.check, required=True, examined=check.examined or earlier.examined)
+
+
+def _with_all_culprits(check: CheckResult, ahead: Sequence[Violation], progress: Progress) -> CheckResult:
+    """Lists the further violations of a key, and counts each response once."""
+    if check.check != LINEARIZABLE or not check.violations or not progress.culprits:
+        return check
+    own = (*check.violations, *(violation for violation in ahead if violation.check == LINEARIZABLE))
+    first: dict[str, Violation] = {}
+    for violation in own:
+        first.setdefault(identity(violation)[1], violation)
+    total = len({*first, *progress.culprits})
+    is_exact = progress.past.sample is not None and not progress.has_more_culprits and total < MAX_CULPRITS
+    total = total if is_exact else max(total, check.violations_total)
+    return replace(check, violations=tuple(first.values()), violations_total=total)
 
 
 def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
