@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -17,6 +18,7 @@ from tests.record.support import ROOT, tracekit
 
 SCHEMA = json.loads((ROOT / "tracekit/result.schema.json").read_text())
 LOG = Path("n1.jsonl")
+PATIENCE_S = 20
 
 
 @pytest.fixture(autouse=True)
@@ -61,9 +63,12 @@ def following(*arguments):
     command = [sys.executable, "-m", "tracekit", "analyze", "--follow", *map(str, arguments)]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     with subprocess.Popen(command, text=True, env={**os.environ, "PYTHONPATH": str(ROOT)}, **pipes) as process:
+        watchdog = threading.Timer(PATIENCE_S, process.kill)  # so that a failure shows the output
+        watchdog.start()
         try:
             yield Following(process)
         finally:
+            watchdog.cancel()
             process.kill()
 
 
@@ -171,7 +176,7 @@ def test_a_state_belongs_to_its_logs_and_settings(capsys):
     Path("state").write_bytes(saved + b'["torn')
     LOG.write_bytes(rounds(7, 9) + END)
     assert tracekit("analyze", "--follow", LOG, "--state", "state") == 3
-    assert "was gone after the restart" in capsys.readouterr().out
+    assert "was gone after the restart" in capsys.readouterr().err
     assert not list(Path().glob("state*"))
 
 

@@ -193,8 +193,6 @@ def followed(
             is_over = not progress.printed
             raise
         result = follower.finish()
-        for note in result.notes:
-            terminal.note(note)
         terminal.clear()
         yield replace(result, notes=(*notes, *result.notes))
         is_over = has_ended or (state is None and signal.SIGTERM not in received)

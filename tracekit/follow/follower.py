@@ -15,6 +15,7 @@ from tracekit.base.threads import Task
 from tracekit.base.words import count, listed
 from tracekit.follow.checker import Checker
 from tracekit.follow.inputs import Arrival, Input
+from tracekit.follow.logs import Log
 from tracekit.follow.state import StateFile
 from tracekit.follow.verdict import final_result, with_fewer_listed
 from tracekit.parts.merging import identity
@@ -28,7 +29,7 @@ MAX_READ, TEXT_FACTOR = 1 << 24, 25
 GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
 SAVE_S, SAVE_REST = 1.0, 50
-"""Between two saves lie this many seconds, and this many times as long as the last one took."""
+"""Two saves are this many seconds apart, unless something was printed, and this many times as long as one takes."""
 MAX_PRINTED = 100_000
 """The ids of this many printed violations are remembered."""
 
@@ -71,6 +72,10 @@ def id_of(violation: Violation) -> str:
     return hashlib.sha256(f"{violation.check}\n{identity(violation)[1]}".encode("utf-8", "replace")).hexdigest()[:16]
 
 
+def _describe_loss(log: Log) -> str:
+    return f"{log.lost}, so lines may have been lost and no check can hold"
+
+
 class Follower:
     """Follows the logs of one run. inputs: one for each of the checker's logs."""
 
@@ -78,7 +83,7 @@ class Follower:
         self.checker, self.display, self.state, self.logs = checker, display, state, checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
         self._started, self._stopped = time.monotonic(), float("inf")
-        self._judge_due = self._save_due = 0.0
+        self._judge_due = self._may_save = self._save_due = 0.0
         self._is_saved = False
         self._told: set[str] = set()
 
@@ -119,10 +124,14 @@ class Follower:
         return started, arrivals
 
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
+        is_first = False
         for log in self.logs:
             if (arrival := arrivals.pop(log.name, None)) is not None:
+                is_first |= arrival.position is not None and (log.position is None or not log.events)
                 self.checker.receive(log, arrival)
                 self._is_saved &= arrival.position is None
+        if is_first:  # Without its first bytes, a file could not be found again after a rotation.
+            self._save()
 
     def _work(self, is_behind: bool) -> None:
         started = time.monotonic()
@@ -143,7 +152,8 @@ class Follower:
         started = time.monotonic()
         if self.state:
             self.state.save(self.checker.progress)
-        self._save_due = time.monotonic() + max(SAVE_S, SAVE_REST * (time.monotonic() - started))
+        self._may_save = time.monotonic() + SAVE_REST * (time.monotonic() - started)
+        self._save_due = max(self._may_save, time.monotonic() + SAVE_S)
         self._is_saved = True
 
     # Telling
@@ -154,6 +164,7 @@ class Follower:
             if (id := id_of(violation)) not in printed:
                 self.display.violation(violation, id)
                 printed[id] = violation.check
+                self._save_due = min(self._save_due, self._may_save)
                 if self.state:
                     self.state.note_printed(id, violation.check)
         for id in list(islice(printed, max(0, len(printed) - MAX_PRINTED))):
@@ -167,7 +178,7 @@ class Follower:
     def _tell_limits(self) -> None:
         for log in self.logs:
             if log.lost:
-                self._tell_once(f"{log.lost}, so lines may have been lost. No check can hold")
+                self._tell_once(_describe_loss(log))
             if log.is_left_behind:
                 self._tell_once(f"too many events wait for {log.name}, so they are judged without its next lines")
         for group in self.checker.progress.groups:
@@ -205,5 +216,8 @@ class Follower:
         violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
         for name in sorted(set(self.checker.progress.printed.values()) - violated):
             notes.append(f"what was printed about {name} is withdrawn: later lines explain it or put it in doubt")
+        notes += [_describe_loss(log) for log in self.logs if log.lost]
+        for note in (*result.notes, *notes):
+            self._tell_once(note)
         seconds = time.monotonic() - self._started
         return replace(with_fewer_listed(result), notes=(*result.notes, *notes), seconds=seconds)

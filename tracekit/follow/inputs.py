@@ -58,7 +58,7 @@ class Input:
         self.path, self.source, self.heard = path, source, time.monotonic()
         self._reader = LogReader(path, formats, position and position["reader"])
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
-        self._has_caught_up = self._has_grown = self._is_closed = False
+        self._has_position = self._has_caught_up = self._has_grown = self._is_closed = False
 
     @property
     def silent_s(self) -> float:
@@ -108,7 +108,8 @@ class Input:
 
     def _arrival(self, rows: Trace | None, chunk: Chunk) -> Arrival:
         reader, position = self._reader, None
-        if isinstance(self.source, Tail) and (chunk.data or chunk.file or rows is not None):
+        if isinstance(self.source, Tail) and (chunk.data or chunk.file or rows is not None or not self._has_position):
+            self._has_position = True
             held_back = reader.held_back.decode("latin-1")
             position = {"source": self.source.state(), "reader": reader.state(), "held_back": held_back}
         # Through a pipe, another log may follow an end marker.

@@ -148,8 +148,8 @@ def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
     reasons = [Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.lost}") for log in logs if log.lost]
     if unread := [log.name for log in logs if log.has_more]:
         reasons.append(Statement(Why.INTERRUPTED, f"interrupted before the end of {listed(unread)} was read"))
-    if absent := [log.name for log in logs if not log.position and not log.summary and not log.has_ended]:
-        reasons.append(Statement(Why.EVENTS_MISSING, f"nothing was read of {listed(absent)}"))
+    if absent := [log.name for log in logs if not log.summary and not log.has_ended]:
+        reasons.append(Statement(Why.EVENTS_MISSING, f"no event was read from {listed(absent)}"))
     if check.verdict is not Verdict.HOLDS or not reasons:
         return check
     return replace(check, reasons=tuple(reasons), certificate=None, implied_by=None)
