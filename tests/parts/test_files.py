@@ -1,6 +1,7 @@
 """Large files through the command line: what is read in pieces, what is reported, and what is left behind."""
 
 import gzip
+import importlib
 import json
 import re
 import resource

@@ -18,9 +18,9 @@ from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.trace import Trace
 
-PER_EVENT = 150
+PER_EVENT = 110
 """The bytes that the checks derive from an event."""
-PER_VALUE, PER_CLOCK_ENTRY, PER_STEP = 14, 6, 220
+PER_VALUE, PER_CLOCK_ENTRY, PER_STEP = 14, 6, 100
 """The bytes for a value, for an entry of a vector clock, and for a step of a transaction."""
 PER_ABSENT_VALUE = 2
 COMPRESSION, TEXT_EXTRA = 15, 5
