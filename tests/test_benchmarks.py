@@ -5,7 +5,7 @@ import shlex
 import pyarrow.parquet as pq
 import pytest
 
-from benchmarks import raft
+from benchmarks import large, raft
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
@@ -83,3 +83,10 @@ def test_the_long_raft_run_is_the_simulated_one_and_can_be_broken(tmp_path):
     assert long == simulated
     assert pq.read_metadata(paths[0]).num_row_groups > 2
     assert sum(one != other for one, other in zip(long, broken, strict=True)) == 1
+
+
+def test_the_long_history_has_one_stale_read_across_its_stretches(tmp_path, monkeypatch):
+    monkeypatch.setattr("benchmarks.registers.STRETCH", 30_000)
+    cost, result = large.measure(small("register-large-broken.parquet", tmp_path, 90_000), "--max-memory 2GB")
+    assert large.describe(result) == "180,000 events; violated: consistency.linearizable" and cost.megabytes > 50
+    assert max(check["violations_total"] for check in result["checks"] if check["required"]) == 1

@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 
+from tests import deletions
 from tests.checks.raft.events import Events
 from tests.checks.raft.machine import play
 from tests.parts.compare import compare, in_parts, outcomes, random_rows
@@ -233,6 +234,17 @@ class TestWhatWasForgotten:
             trace = play(steps, random.randint(2, 4), True, random.random() < 0.5)
             total += outcomes(raft_pairs(trace, random_rows(trace, seed), 0).values())
         assert total["equal"] > 5 * total["unknown"]
+
+    @pytest.mark.parametrize("seed", range(2))
+    def test_random_mistakes_in_a_recording_that_lacks_events(self, seed):
+        total = outcomes([])
+        for random in map(Random, range(seed, 20, 2)):
+            steps = [tuple(map(random.randrange, (20, 4, 12, 40))) for _ in range(200)]
+            trace, indexed = play(steps, random.randint(2, 4), True, False), random.random() < 0.5
+            sorts = next(deletions.selections(trace, random, 1))
+            for lacking in (deletions.without(trace, sorts, indexed), deletions.shorter(trace, random, indexed)):
+                total += outcomes(raft_pairs(lacking, random_rows(lacking, seed), 0).values())
+        assert total["equal"] > total["unknown"]
 
 
 def test_the_samples_have_the_same_verdicts():

@@ -18,6 +18,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows
 from tracekit.parts.cut import ByColumn, Carry, Cut, InTime, Labels, Window, labels_of
+from tracekit.parts.cuts.choosing import having
 from tracekit.parts.cuts.raft.elections import hand_on_elections
 from tracekit.parts.cuts.raft.handover import Handover
 from tracekit.parts.cuts.raft.logs import hand_on_logs
@@ -29,24 +30,18 @@ APPLIED, SNAPSHOT = "raft.apply_index", "raft.snapshot_index"
 FOR_WITNESSES = {"name", "source", "line", "time_ns", "true_time_ns"}
 
 
-def _has_any(piece: Trace, names: Collection[str]) -> Bool:
-    present = [column.present for name, column in piece.columns.items() if name in names]
-    has_any: Bool = np.logical_or.reduce([np.zeros(len(piece), np.bool_), *present])
-    return has_any
-
-
 def _fields(trace: Trace, *prefixes: str) -> set[str]:
     return {name for name in trace.columns if name.startswith(prefixes)}
 
 
 def _without_calls(piece: Trace) -> Bool:
     """All rows but the clients' calls. Their messages stay, because they may order the servers' events."""
-    return ~client_rows(piece) | _has_any(piece, _fields(piece, "raft."))
+    return ~client_rows(piece) | having(piece, *_fields(piece, "raft."))
 
 
 def _columns(sample: Trace) -> set[str]:
     """Raft's fields, and those that order events. An `index` that some events lack orders none."""
-    order = {"message", "peer", *(["index"] if _has_any(sample, ["index"]).all() else [])}
+    order = {"message", "peer", *(["index"] if having(sample, "index").all() else [])}
     return _fields(sample, "raft.", "fault.") | (sample.columns.keys() & (order | FOR_WITNESSES))
 
 
@@ -108,8 +103,8 @@ def _without_heartbeats(piece: Trace) -> Bool:
     frequent = piece.named(
         CARRY_ENTRIES[0], f"{CARRY_ENTRIES[0]}_response", "raft.client_request", "raft.client_response"
     )
-    shows_state = _has_any(piece, {*STATE, SNAPSHOT, "raft.log_known_from"})
-    announces = piece.is_kind(Kind.SEND) & _has_any(piece, ["raft.message_commit"])
+    shows_state = having(piece, *STATE, SNAPSHOT, "raft.log_known_from")
+    announces = piece.is_kind(Kind.SEND) & having(piece, "raft.message_commit")
     return ~(frequent | client_rows(piece)) | shows_state | announces
 
 
@@ -117,7 +112,7 @@ def _records_changes_at_receipts(sample: Execution) -> bool:
     """Whether every server has a whole log that shows entries at their arrival. Other messages then add nothing."""
     trace, raft = sample.trace, sample.derive(Raft)
     receives = trace.named(CARRY_ENTRIES[0]) & trace.is_kind(Kind.RECEIVE)
-    changes = receives & _has_any(trace, ["raft.log_from"])
+    changes = receives & having(trace, "raft.log_from")
     is_whole = trace.complete and bool(raft.among(raft.gaps.declared_whole)[raft.members].all())
     return is_whole and _is_one_group(sample) and bool(isin(trace.process[receives], trace.process[changes]).all())
 
@@ -128,11 +123,11 @@ CUTS = (
         forgets_messages=True, needs_all_sends=True,
     ),
     ByColumn(
-        "by log index", ("raft.state-machine-safety",), lambda piece: _has_any(piece, [APPLIED]), _index_columns,
+        "by log index", ("raft.state-machine-safety",), lambda piece: having(piece, APPLIED), _index_columns,
         _compares_applied, label=_label_by_index,
     ),
     ByColumn(
-        "by log index", ("raft.snapshot-safety",), lambda piece: _has_any(piece, [APPLIED, SNAPSHOT]), _index_columns,
+        "by log index", ("raft.snapshot-safety",), lambda piece: having(piece, APPLIED, SNAPSHOT), _index_columns,
         _never_starts_anew, proves=False, label=_label_by_index,
     ),
     Cut(
