@@ -50,7 +50,7 @@ from tracekit.trace.trace import Trace
 
 PIECE_ROWS, PIECE_BYTES = 1 << 19, 1 << 25
 """The largest piece of a table, and of a text. Larger ones are no faster."""
-PIECES_IN_MEMORY, TEXT_FACTOR = 4, 25
+PIECES_IN_MEMORY, TEXT_FACTOR = 8, 25
 """A task must have room for the analysis of this many pieces, and for this many times the text of one."""
 
 Task = tuple[Callable[..., Any], tuple[Any, ...]]

@@ -128,7 +128,8 @@ class Windows:
         if self.cut.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
-        deferred = np.isin(state, (SETTLED, SPARE)) | still_open
+        # A cut need not doubt anything in a window that is the whole run, so nothing may be left to earlier ones.
+        deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
         results = self._judge_new(rows, execution, deferred, job, final)
         if self.cut.keeps_whole_run:
             results = {name: _postpone(result, execution.trace, still_open) for name, result in results.items()}

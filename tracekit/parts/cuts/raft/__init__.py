@@ -7,8 +7,6 @@ compared by index instead. Several groups in one run are only judged whole.
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
 import numpy as np
 
 from tracekit.base.arrays import Bool, isin

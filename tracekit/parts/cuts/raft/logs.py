@@ -282,8 +282,5 @@ class LogEnds:
         handover.retract([*OWN_LOG, *DECISIONS, "leader-completeness"], events)
         handover.retract(["commit-quorum"], ~handover.new)
         why = f"a later event shows that the log after {raft.event(refuted[0])} was not as recorded"
-        voted = raft.votes.at[events[raft.votes.at] & (raft.votes.candidate != raft.votes.voter)]
-        if not logs.ends_there[voted - 1].all():
-            handover.give_up(["vote-up-to-date"], why)
-        if (events & raft.leads).any():
-            handover.give_up(["configuration-*"], why)
+        # Forgotten votes and commits may have been judged by that log too.
+        handover.give_up([*OWN_LOG, *DECISIONS, "leader-completeness"], why)
