@@ -244,7 +244,7 @@ class TestWhatWasForgotten:
             sorts = next(deletions.selections(trace, random, 1))
             for lacking in (deletions.without(trace, sorts, indexed), deletions.shorter(trace, random, indexed)):
                 total += outcomes(raft_pairs(lacking, random_rows(lacking, seed), 0).values())
-        assert total["equal"] > total["unknown"]
+        assert total["equal"] > 100
 
 
 def test_the_samples_have_the_same_verdicts():
