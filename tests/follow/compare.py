@@ -22,6 +22,7 @@ from tracekit.follow.logs import Log
 from tracekit.follow.sources import Chunk
 from tracekit.inputs.config import Config
 from tracekit.inputs.reading import read_trace
+from tracekit.parts.rows import without_columns
 from tracekit.results import Verdict
 
 
@@ -92,10 +93,10 @@ def at_random_paces(paths, draw, rounds):
     return scripts
 
 
-def compare(file, seed, horizon, split, rounds=5):
+def compare(file, seed, horizon, split, rounds=5, without=()):
     """Returns how many verdicts are ``equal`` or ``unknown``, and a sentence for each that is wrong."""
     with tempfile.TemporaryDirectory() as folder:
-        paths = write_logs(read_trace(file), Path(folder), split)
+        paths = write_logs(without_columns(read_trace(file), without), Path(folder), split)
         whole = tracekit.analyze(paths)
         result, screen = follow(at_random_paces(paths, random.Random(f"{seed}{Path(file).name}"), rounds), horizon)
     expected = {check.check: check.verdict for check in whole.checks}
@@ -124,14 +125,10 @@ def main():
     parser.add_argument("--horizon", type=int, default=5000)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--split", action="store_true")
+    parser.add_argument("--without", action="append", default=[], help="a column to leave out")
     args, total = parser.parse_args(), Counter()
     for file in args.files:
-        try:
-            outcomes, wrong = compare(file, args.seed, args.horizon, args.split, args.rounds)
-        except Exception as error:
-            import traceback
-
-            outcomes, wrong = Counter(), ["".join(traceback.format_exception(error, limit=-4))]
+        outcomes, wrong = compare(file, args.seed, args.horizon, args.split, args.rounds, args.without)
         total.update({key: number for key, number in outcomes.items() if key[0] != "?"})
         for line in [*(f"WRONG {line}" for line in wrong), *[key for key in outcomes if key[0] == "?"][:2]]:
             sys.stdout.write(f"{Path(file).stem}: {line}\n")

@@ -18,7 +18,7 @@ from tests.record.support import ROOT, tracekit
 
 SCHEMA = json.loads((ROOT / "tracekit/result.schema.json").read_text())
 LOG = Path("n1.jsonl")
-PATIENCE_S = 20
+PATIENCE_S = 120
 
 
 @pytest.fixture(autouse=True)

@@ -190,7 +190,7 @@ def followed(
         try:
             has_ended = follower.follow()
         except TracekitError:
-            is_over = not progress.printed
+            is_over = not any(log.events for log in progress.logs)
             raise
         result = follower.finish()
         terminal.clear()

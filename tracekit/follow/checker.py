@@ -12,6 +12,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from math import ceil
 
 import numpy as np
 
@@ -37,8 +38,12 @@ from tracekit.results import CheckResult, Violation
 from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
 
-FIRST_WINDOW, MAX_BACKLOG = 10, 100
-"""In horizons: the size of the first window, and how many rows may wait for a log that is behind."""
+FIRST_WINDOW = 10
+"""The first window is this many horizons long, so that the run has shown what it records."""
+MAX_BACKLOG = 500_000
+"""How many rows may wait for a log that is behind, if there is memory for them."""
+MIN_CALLS = 1000
+"""The horizon for clients' events is rounded up to a multiple of this."""
 LISTED = 200
 """How many violations of a check are described in one window."""
 MIN_TRIES, TRIED_ROWS, MAX_CULPRITS = 5, 1_000_000, 5000
@@ -164,6 +169,9 @@ class Checker:
         assign(progress.groups, names, sample, progress.past.sample, self.horizon)
         running = [group for group in progress.groups if not group.stopped]
         for group in running:
+            if isinstance(group, WindowsByKey) and progress.past.sample is None:  # The horizon counts all events.
+                share = backlog.weights[group.cut.rows(outline.sample)].sum() / max(1, backlog.weights.sum())
+                group.horizon = min(self.horizon, MIN_CALLS * ceil(self.horizon * share / MIN_CALLS) or MIN_CALLS)
             if isinstance(group, Windows):
                 group.max_kept = self._capacity(backlog) // (4 * len(running))
             else:
@@ -179,10 +187,10 @@ class Checker:
 
     def _size_of_window(self, backlog: Backlog) -> int:
         """How many rows make the next window, or 0. If too many wait, the logs that are behind no longer count."""
-        most = min(MAX_BACKLOG * max(self.horizon, ENOUGH), self._capacity(backlog) // 4)
+        most = min(max(MAX_BACKLOG, 2 * FIRST_WINDOW * self.horizon), self._capacity(backlog) // 4)
         if len(backlog) > most:
             for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
-                if backlog.ready() >= (len(backlog) - self.horizon) // 2:
+                if backlog.ready() >= (len(backlog) - self.horizon) // 2 or (log.has_more and backlog.clock):
                     break
                 log.is_left_behind = True
         least = self.horizon * (1 if self.progress.past.sample is not None else FIRST_WINDOW)

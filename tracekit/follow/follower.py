@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import gc
 import hashlib
+import threading
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import islice
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task
@@ -24,8 +26,10 @@ from tracekit.results import Result, Verdict, Violation
 POLL_S = 0.1
 REST = 1
 """After judging ahead, the follower rests this many times as long as that took."""
-MAX_READ, TEXT_FACTOR = 1 << 24, 25
+MAX_READ, TEXT_FACTOR = 1 << 25, 25
 """The most bytes that one round reads. There must be room for this many times as much."""
+MIN_OVERLAPPED = 1 << 20
+"""After a round with this many bytes, the next is read in a thread."""
 GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
 SAVE_S, SAVE_REST = 1.0, 50
@@ -52,6 +56,14 @@ class Status:
     missing: tuple[str, ...]
     silent: Mapping[str, float]
     holding_back: Mapping[str, int]
+
+
+class _Round(NamedTuple):
+    """What was read of each log, when that began, and how long it took."""
+
+    arrivals: dict[str, Arrival]
+    started: float
+    seconds: float
 
 
 class Display(Protocol):
@@ -83,7 +95,7 @@ class Follower:
         self.checker, self.display, self.state, self.logs = checker, display, state, checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
         self._started, self._stopped = time.monotonic(), float("inf")
-        self._judge_due = self._may_save = self._save_due = 0.0
+        self._judged_s = self._judge_due = self._may_save = self._save_due = 0.0
         self._is_saved = False
         self._told: set[str] = set()
 
@@ -94,25 +106,33 @@ class Follower:
     def follow(self) -> bool:
         """Returns True when all logs have ended, or False after `stop`. Raises TracekitError for an unreadable log."""
         self._save()
-        reading: Task[tuple[float, dict[str, Arrival]]] | None = None
+        reading: Task[_Round] | None = None
         try:
             while True:
-                started, arrivals = reading.result() if reading else self._read()
-                self._receive(arrivals)
+                latest = reading.result() if reading else self._read()
+                is_busy = sum(arrival.size for arrival in latest.arrivals.values()) >= MIN_OVERLAPPED
+                self._receive(latest.arrivals)
                 is_behind = any(log.has_more for log in self.logs)
                 if all(log.has_ended for log in self.logs):
                     return True
-                if started > self._stopped + (GRACE_S if is_behind else 0):
+                if latest.started > self._stopped + (GRACE_S if is_behind else 0):
                     self._save()
                     return False
-                reading = Task(self._read) if is_behind else None
+                # The next round is read during this one, and as late as possible, so that it has the newest lines.
+                is_done, delay_s = threading.Event(), 0.0 if is_behind else self._judged_s - latest.seconds
+                reading = Task(partial(self._read_later, is_done, delay_s)) if is_behind or is_busy else None
                 self._work(is_behind)
-                if not is_behind:
-                    time.sleep(max(0.0, started + POLL_S - time.monotonic()))
+                is_done.set()
+                if reading is None:
+                    time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
         finally:
             gc.unfreeze()
 
-    def _read(self) -> tuple[float, dict[str, Arrival]]:
+    def _read_later(self, is_done: threading.Event, delay_s: float) -> _Round:
+        is_done.wait(max(0.0, delay_s))
+        return self._read()
+
+    def _read(self) -> _Round:
         started, names = time.monotonic(), [name for name in self.inputs if name not in self.checker.ahead]
         if not any(log.has_more and log.name in names for log in self.logs):
             names = list(self.inputs)
@@ -121,7 +141,7 @@ class Follower:
         for done, name in enumerate(names):  # What a short log leaves of its share goes to the others.
             arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))
             left -= arrivals[name].size
-        return started, arrivals
+        return _Round(arrivals, started, time.monotonic() - started)
 
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
         is_first = False
@@ -137,7 +157,8 @@ class Follower:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
             violations, made_window = self.checker.advance()
-            self._judge_due = 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
+            self._judged_s = time.monotonic() - started
+            self._judge_due = 0.0 if made_window else time.monotonic() + REST * self._judged_s
             self._is_saved = False
             self._print(violations)
             if made_window and not gc.get_freeze_count():
