@@ -34,6 +34,9 @@ class Script:
     def __init__(self, pieces, closes=True):
         self.pieces, self.closes = list(pieces), closes
 
+    def state(self):
+        return {}
+
     def read(self, size):
         return Chunk(self.pieces.pop(0)) if self.pieces else Chunk(is_closed=self.closes)
 

@@ -103,6 +103,23 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
     assert any(note.startswith("c2.log had been silent") for note in run.objects[-1]["notes"]) and not states()
 
 
+def test_a_terminal_has_one_changing_line_and_no_events_are_no_pass():
+    controller, terminal = os.openpty()
+    command = [sys.executable, "-m", "tracekit", "analyze", "--follow", str(LOG), "--format", "json"]
+    env, shown = {**os.environ, "PYTHONPATH": str(ROOT)}, b""
+    with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, stderr=terminal) as process:
+        os.close(terminal)
+        try:
+            while shown.count(b"\rfollowing: 0 events, no violations; waiting for n1.jsonl\x1b[K") < 3:
+                shown += os.read(controller, 1000)
+        finally:
+            process.send_signal(signal.SIGINT)
+        result = json.loads(process.stdout.read())
+    os.close(controller)
+    jsonschema.validate(result, SCHEMA)
+    assert (process.returncode, result["notes"], shown.count(b"\n")) == (3, ["n1.jsonl did not exist"], 1)
+
+
 def test_standard_input():
     with following("-", "--format", "jsonl") as run:
         run.process.stdin.write(rounds(1, 4, stale=[3]).decode())
@@ -211,7 +228,7 @@ def test_text_from_a_log_stays_text(capsys):
 
 def test_a_log_without_events_ends_too(capsys):
     append(LOG, rounds(1, 3) + END)
-    append(Path("idle.jsonl"), header() + END)
+    append(Path("idle.jsonl"), header() + END.strip())
     assert tracekit("analyze", "--follow", LOG, "idle.jsonl") == 0
     assert tracekit("analyze", "--follow", "idle.jsonl") == 3
 

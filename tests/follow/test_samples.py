@@ -11,10 +11,10 @@ from tracekit.follow.state import StateFile
 from tracekit.inputs.reading import read_trace
 
 SAMPLES = [
-    "raft-figure8", "raft-two-leaders-in-term", "history-two-cas", "history-read-before-write", "channel-never-delivered",
-    "channel-received-but-never-sent", "vector-missing-merge", "lamport-went-back", "snapshot-marker-lost",
+    "raft-figure8", "raft-two-leaders-in-term", "history-two-cas", "history-read-before-write",
+    "channel-never-delivered", "channel-received-but-never-sent", "vector-missing-merge", "lamport-went-back",
     "commit-never-decided", "paxos-two-values-chosen", "lock-held-by-two", "sessions-causal-thinairread",
-    "two-phase-commit", "chandy-lamport",
+    "snapshot-marker-lost", "two-phase-commit", "chandy-lamport",
 ]  # fmt: skip
 
 

@@ -206,7 +206,7 @@ class Checker:
         for group in self.progress.groups:
             before = copy_of(group) if isinstance(group, Windows) else group
             if fresh := feed(group, window, job, False):
-                later = _look_ahead(before, backlog.rows, job)
+                later = _look_ahead(replace(before, names=sorted({one.check for one in fresh})), backlog.rows, job)
                 violations += _confirm(group, fresh, later, window)
             if isinstance(before, WindowsByKey) and any(merged.moments for merged in group.findings.values()):
                 violations += self._further_culprits(before, backlog, job)

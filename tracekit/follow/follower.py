@@ -225,11 +225,12 @@ class Follower:
         status = self._status(False)
         notes = [f"{name} did not exist" for name in status.missing]
         notes += [f"{name} had been silent for {seconds:,.0f} s" for name, seconds in status.silent.items()]
-        growing = [log for log in self.logs if not log.has_ended and self.inputs[log.name].is_being_written]
-        is_declared = self.checker.settings.complete
-        is_cut_short = any(log.has_more for log in self.logs) or (bool(growing) and not is_declared)
-        for log in self.logs:
-            self.checker.receive(log, self.inputs[log.name].close(log.has_more))
+        is_cut_short = False
+        for log, one in zip(self.logs, self.inputs.values(), strict=True):
+            if log.has_more or (one.is_being_written and not log.has_ended and not self.checker.settings.complete):
+                is_cut_short = True
+                notes += [f"the last line of {log.name} was only half written"] if one.drop_unfinished_line() else []
+            self.checker.receive(log, one.close(log.has_more))
         result = final_result(self.checker, is_cut_short)
         required = {check.check for check in result.required}
         own = {check.check for check in result.required if check.implied_by not in required}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -18,6 +19,8 @@ from tracekit.trace.trace import Trace
 
 SILENT_S = 3.0
 """A log that has not grown for this many seconds is silent."""
+LAST_MARKER = re.compile(rb'(?m)^\{\s*"tracekit\.complete"\s*:\s*true\s*\}\Z')
+"""Matches an end marker that lacks its line feed."""
 
 
 @immutable
@@ -83,19 +86,25 @@ class Input:
         if data.startswith(MAGIC) and not self._reader.consumed:
             hint = "leave out --follow, or record JSON Lines"
             raise TracekitError("TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint)
+        if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
+            data = b"\n"
         rows = self._feed(data, chunk.is_closed)
         if chunk.file is not None:
             self._reader.rotate(chunk.file)
         return self._arrival(rows, chunk)
 
+    def drop_unfinished_line(self) -> bool:
+        """Leaves out a line that is only half written, and says whether there was one."""
+        return self._reader.drop_unfinished_line()
+
     def close(self, has_more: bool) -> Arrival:
-        """Reads what was held back. The last line of a log that goes on is left out if it lacks its line feed."""
+        """Reads what was held back."""
         if self._is_closed:
             return self._arrival(None, Chunk(is_closed=True))
-        if has_more or self.is_being_written:
-            self._reader.drop_unfinished_line()
         rows = self._feed(b"", True)
-        return replace(self._arrival(rows, Chunk(has_more=has_more)), has_ended=self._reader.ended and not has_more)
+        has_ended = self._reader.ended and not has_more
+        lost = "" if has_ended else self.source.state().get("lost", "")  # No line has followed the truncation.
+        return replace(self._arrival(rows, Chunk(has_more=has_more, lost=lost)), has_ended=has_ended)
 
     def _feed(self, data: bytes, is_last: bool) -> Trace | None:
         self._is_closed = is_last

@@ -15,8 +15,18 @@ import numpy as np
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.compression import MAX_RATIO, SMALL, past_limit
 from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.native.json_lines import parse_object
 from tracekit.formats.pieces import after_last_line
-from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_TITLE_LINES, is_binary, limit_of, open_binary, read_block
+from tracekit.formats.text import (
+    HEAD,
+    MAX_FIRST_LINE,
+    MAX_TITLE_LINES,
+    as_utf8,
+    is_binary,
+    limit_of,
+    open_binary,
+    read_block,
+)
 from tracekit.inputs.drafting import Drafted
 from tracekit.inputs.in_pieces.block import Block
 from tracekit.inputs.in_pieces.choice import choose_format, dialect_of
@@ -137,9 +147,12 @@ class LogReader:
         """Whether one line has both a call and its response, so that a call which is still open does not show."""
         return self._stream is not None and self._stream.dialect.has_intervals
 
-    def drop_unfinished_line(self) -> None:
-        """Forgets the bytes after the last line feed."""
-        self._pending = self._pending[: after_last_line(self._pending)]
+    def drop_unfinished_line(self) -> bool:
+        """Forgets the bytes after the last line feed, unless they are a whole JSON object. Says whether any were."""
+        end = after_last_line(self._pending)
+        is_unfinished = bool(self._pending[end:].strip()) and parse_object(as_utf8(self._pending[end:])) is None
+        self._pending = self._pending[:end] if is_unfinished else self._pending
+        return is_unfinished
 
     def state(self) -> dict[str, Any]:
         """Returns plain JSON from which another reader can carry on."""
