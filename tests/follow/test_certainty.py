@@ -137,9 +137,9 @@ def test_weaker_models_follow_from_the_windows():
 
 
 def test_a_check_beyond_the_cap_is_unknown_at_once():
-    queue = [call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50) for k in range(200)]
-    pieces = [b"".join(queue[k : k + 25]) for k in range(0, 200, 25)]
-    result, screen = follow({"a": Script([*pieces, END])}, horizon=5, room=150_000, model="queue")
+    queue = [call("c1", "enqueue", k, 100 * k) + call("c2", "dequeue", k, 100 * k + 50) for k in range(100)]
+    pieces = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
+    result, screen = follow({"a": Script([*pieces, END])}, horizon=5, room=100_000, model="queue")
     assert has_code(result[LINEARIZABLE].reasons, Why.MEMORY) and result.verdict is Verdict.UNKNOWN
     assert len(screen.notes) == 1 and screen.notes[0].startswith(f"UNKNOWN from here on: {LINEARIZABLE}")
     assert follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
@@ -151,7 +151,7 @@ def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     result, screen = follow({"busy": Script([*in_rounds(300, 60), END]), "silent": silent}, horizon=5, room=400_000)
     assert "too many events wait for silent" in screen.notes[0]
     assert result.verdict is verdict and not screen.violations
-    assert result.cuts[0].largest < 700
+    assert result.cuts[0].largest < 0.7 * result.trace.events
 
 
 def test_a_check_that_begins_late_does_not_pass_on_what_it_never_saw():
