@@ -32,6 +32,15 @@ def test_samples_at_random_paces(horizon, is_split, share):
     assert total["equal"] >= share * (total["equal"] + total["unknown"]) and total["printed"]
 
 
+def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
+    paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
+    logs = {str(path): path.read_bytes() for path in paths}
+    scripts = {name: Script([b"", data] if b"fault.byzantine" in data else [data]) for name, data in logs.items()}
+    result, screen = follow(scripts)
+    assert screen.statuses[0].holding_back and not screen.early
+    assert {violation.check for violation in screen.violations} == {violation.check for violation in result.violations}
+
+
 def test_saving_and_loading_in_every_round_changes_nothing(tmp_path, monkeypatch):
     data = write_logs(read_trace(path_of("raft-figure8")), tmp_path, split=False)[0].read_bytes()
     pieces = [data[start : start + len(data) // 4 + 1] for start in range(0, len(data), len(data) // 4 + 1)]

@@ -48,6 +48,8 @@ LISTED = 200
 """How many violations of a check are described in one window."""
 MIN_TRIES, TRIED_ROWS, MAX_CULPRITS = 5, 1_000_000, 5000
 """A backlog is searched for further culprits this often, or until this many rows have been judged."""
+BYZANTINE_FAMILIES = ("pbft", "generals")
+"""Any violation of these may be excused by a line that declares its process Byzantine."""
 AHEAD_BUDGET_S = 1.0
 """The budget of a search when judging ahead. The windows and the end have the user's."""
 REST = 4
@@ -251,7 +253,8 @@ class Checker:
     def _certain_results(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         found = {name: one for name, one in _look_ahead(group, backlog.rows, job).items() if one.violations}
         certain = {name: _settled(name, result, backlog) for name, result in found.items() if name in group.names}
-        if doubtful := [name for name, some in certain.items() if len(some) < len(found[name].violations)]:
+        doubtful = [name for name, some in certain.items() if len(some) < len(found[name].violations)]
+        if doubtful := [name for name in doubtful if name.partition(".")[0] not in BYZANTINE_FAMILIES]:
             open_job = with_open_ends(job, [log for log in backlog.logs if not log.has_ended])
             for name, result in _look_ahead(replace(group, names=doubtful), backlog.rows, open_job).items():
                 is_guessed = has_code(result.rests_on, Assumed.NEW_VALUES) and not _has_examined_enough(result)
