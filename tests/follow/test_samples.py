@@ -37,7 +37,7 @@ def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     logs = {str(path): path.read_bytes() for path in paths}
     scripts = {name: Script([b"", data] if b"fault.byzantine" in data else [data]) for name, data in logs.items()}
     result, screen = follow(scripts)
-    assert screen.statuses[0].holding_back and not screen.early
+    assert screen.statuses[0].holding_back and 0 not in screen.rounds
     assert {violation.check for violation in screen.violations} == {violation.check for violation in result.violations}
 
 

@@ -48,8 +48,7 @@ LISTED = 200
 """How many violations of a check are described in one window."""
 MIN_TRIES, TRIED_ROWS, MAX_CULPRITS = 5, 1_000_000, 5000
 """A backlog is searched for further culprits this often, or until this many rows have been judged."""
-BYZANTINE_FAMILIES = ("pbft", "generals")
-"""Any violation of these may be excused by a line that declares its process Byzantine."""
+BYZANTINE_DOMAINS = ("pbft.", "generals.")
 AHEAD_BUDGET_S = 1.0
 """The budget of a search when judging ahead. The windows and the end have the user's."""
 REST = 4
@@ -254,7 +253,7 @@ class Checker:
         found = {name: one for name, one in _look_ahead(group, backlog.rows, job).items() if one.violations}
         certain = {name: _settled(name, result, backlog) for name, result in found.items() if name in group.names}
         doubtful = [name for name, some in certain.items() if len(some) < len(found[name].violations)]
-        if doubtful := [name for name in doubtful if name.partition(".")[0] not in BYZANTINE_FAMILIES]:
+        if doubtful and not _may_have_traitors(job.outline.sample):
             open_job = with_open_ends(job, [log for log in backlog.logs if not log.has_ended])
             for name, result in _look_ahead(replace(group, names=doubtful), backlog.rows, open_job).items():
                 is_guessed = has_code(result.rests_on, Assumed.NEW_VALUES) and not _has_examined_enough(result)
@@ -270,6 +269,13 @@ def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:
     """Whether windows can show that the run is linearizable, and thereby that the weaker models hold."""
     models = comparable_models(backlog.outline, backlog.numbering.in_order, sample)
     return LINEARIZABLE in models and isinstance(best_cut(LINEARIZABLE, sample), InTime)
+
+
+def _may_have_traitors(sample: Trace) -> bool:
+    """Whether a line that is still to come may declare a process Byzantine, which excuses whatever it did."""
+    return bool(sample.byzantine) or any(
+        name.startswith(BYZANTINE_DOMAINS) for name in (*sample.names, *sample.columns)
+    )
 
 
 def feed(group: Group, rows: Trace, job: Job, final: bool) -> list[Violation]:
