@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import os
 import pickle
+import signal
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
@@ -125,14 +126,16 @@ def dask_engine(name: str, memory: int, is_asked: bool) -> Iterator[Cluster]:
         from distributed import Client
     except ImportError:
         raise TracekitError("TK116", "Dask is not installed", at=at, help="pip install 'tracekit[cluster]'") from None
-    logging.getLogger("distributed").setLevel(logging.CRITICAL)  # Failures are reported as errors.
     with ExitStack() as stack:
+        for logger in map(logging.getLogger, ("distributed", "distributed.client")):  # Failures become errors.
+            stack.callback(logger.setLevel, logger.level)
+            logger.setLevel(logging.CRITICAL)
         with _failing_as(at):
             if not address or address.isdecimal():
                 workers = int(address or max(1, min(os.cpu_count() or 1, (memory - CLIENT) // (4 * MINIMUM))))
                 each = _share(memory, workers, at)
                 client = stack.enter_context(Client(stack.enter_context(_local(workers)), set_as_default=False))
-                client.run(set_limit, each + WORKER)
+                client.register_plugin(_local_worker(each + WORKER))
             else:
                 client = stack.enter_context(Client(address, timeout=CONNECT_S, set_as_default=False))
                 client.wait_for_workers(1, timeout=WORKERS_S)
@@ -157,6 +160,18 @@ def _local(workers: int) -> Any:
         n_workers=workers, threads_per_worker=1, memory_limit=0, host="127.0.0.1", silence_logs=logging.CRITICAL,
         dashboard_address=None, scheduler_kwargs={"dashboard": False, "dashboard_address": "127.0.0.1:0"},
     )  # fmt: skip
+
+
+def _local_worker(memory: int) -> Any:
+    """Sets up each local worker, also one that replaces another. Ctrl-C reaches them all, but the client stops them."""
+    from distributed import WorkerPlugin
+
+    class LocalWorker(WorkerPlugin):  # type: ignore[misc]  # Dask's types are not followed
+        def setup(self, worker: Any) -> None:
+            set_limit(memory)
+            signal.signal(signal.SIGINT, signal.SIG_IGN)
+
+    return LocalWorker()
 
 
 def _capacity(client: Any, asked: int | None) -> tuple[int, int]:

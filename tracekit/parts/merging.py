@@ -116,6 +116,8 @@ class Merged:
         if self.held or (self.parts > 1 and result.suspected):
             reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)
             result = replace(result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ())
+        if self.parts > 1 and re.search(r"\d", result.method):
+            result = replace(result, method=f"{result.method} (in the first part)")
         for choices in self.assumed.values():
             if len(choices) > 1 and not (result.violations and self.stands):
                 suspected = result.violations[:1] or result.suspected
