@@ -2,8 +2,10 @@
 
 import gc
 import os
+import sys
 
 from tracekit.cli.main import main
+from tracekit.trace.memory import keep_freed
 
 
 def run() -> None:
@@ -12,6 +14,9 @@ def run() -> None:
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     # Arrow's own allocator keeps what it frees, so NumPy could not reuse it.
     os.environ.setdefault("ARROW_DEFAULT_MEMORY_POOL", "system")
+    if "--follow" in sys.argv:
+        keep_freed()  # Getting fresh pages for each window would take a sixth of the time.
+        sys.setswitchinterval(0.0005)  # The thread that reads must not hold up the one that checks.
     gc.set_threshold(200_000)  # imports create many objects and no garbage
     try:
         main()

@@ -23,7 +23,10 @@ RESERVED = 600_000_000
 """The address space that the libraries and the threads' stacks reserve without using it."""
 MARGIN = 0.15
 """The share of the machine's memory that is left to others."""
-M_ARENA_MAX = -8
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD, M_ARENA_MAX = -1, -3, -8
+"""Options of glibc's allocator."""
+
+_keeps_freed = False
 
 
 def installed() -> int:
@@ -86,15 +89,27 @@ def save_address_space() -> None:
     Raises TracekitError TK114 if not even the libraries fit. Some of them would end the process.
     """
     if _soft_limit("RLIMIT_AS") < sys.maxsize:
-        import ctypes
-
-        with suppress(OSError, AttributeError):  # Only glibc has it.
-            ctypes.CDLL(None).mallopt(M_ARENA_MAX, 1)
+        _tune_allocator(M_ARENA_MAX, 1)
     for option, name, least in (("-v", "RLIMIT_AS", MINIMUM + RESERVED), ("-d", "RLIMIT_DATA", MINIMUM // 2)):
         if (limit := _soft_limit(name)) < least:
             error = too_large(f"ulimit {option}", f"a limit of {limit / 1e6:,.0f} MB")
             error.want = f"at least {least / 1e6:,.0f} MB"
             raise error
+
+
+def keep_freed() -> None:
+    """From now on, freed memory stays in the process. That suits a loop which needs the same amount in every round."""
+    global _keeps_freed
+    _keeps_freed = True
+    for option, value in ((M_ARENA_MAX, 1), (M_TRIM_THRESHOLD, 1 << 30), (M_MMAP_THRESHOLD, 32 << 20)):
+        _tune_allocator(option, value)
+
+
+def _tune_allocator(option: int, value: int) -> None:
+    import ctypes
+
+    with suppress(OSError, AttributeError, TypeError):  # Only glibc has it.
+        ctypes.CDLL(None).mallopt(option, value)
 
 
 def is_lack_of_memory(error: BaseException) -> bool:
@@ -112,7 +127,8 @@ def release_freed() -> None:
     """Gives freed memory back to the system. The allocator would keep it for threads that have ended."""
     import pyarrow as pa  # The command line imports this module before it needs Arrow.
 
-    pa.system_memory_pool().release_unused()
+    if not _keeps_freed:
+        pa.system_memory_pool().release_unused()
 
 
 def too_large(at: str, found: str = "") -> TracekitError:

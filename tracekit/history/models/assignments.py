@@ -7,6 +7,7 @@ An operation may take effect if the value satisfies its guard. It then keeps the
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -53,6 +54,9 @@ ASSIGNMENTS = (
     ),
 )
 """Smallest first. If several cover a history, they agree on it and the first is used."""
+
+PLAIN_PAIR = re.compile(r"\[(null|0|[1-9][0-9]{0,17}),(null|0|[1-9][0-9]{0,17})\]")
+"""Matches the usual argument of a cas, whose members need no parser."""
 
 FUNCTIONS = ("read", "write", "cas", "append", "setnx", "delete")
 READ, WRITE, CAS, APPEND, SETNX, DELETE = range(6)
@@ -175,8 +179,11 @@ def _pair(values: Values, code: int) -> tuple[int, int]:
     """The two codes of an ``[old,new]`` pair; (-1, -1) if the value is not a pair."""
     if values.numbers is not None:
         return -1, -1
+    text = values.texts[code]
+    if plain := PLAIN_PAIR.fullmatch(text):
+        return values.code(plain[1]), values.code(plain[2])
     try:
-        pair: Any = json.loads(values.texts[code])
+        pair: Any = json.loads(text)
     except (ValueError, RecursionError):
         return -1, -1
     if not isinstance(pair, list) or len(pair) != 2:
