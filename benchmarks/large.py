@@ -1,7 +1,8 @@
 """Measures runs that are checked in parts: ``python -m benchmarks.large FOLDER [WORD ...]``.
 
 If words are given, only lines that contain one of them are run. FOLDER caches the recordings (3 GB), and SCALE
-multiplies their size. Memory is the largest sum of the resident memory of all processes, sampled every 20 ms.
+multiplies their size. PAIRS says how often a pair is run.
+Memory is the largest sum of the resident memory of all processes, sampled every 20 ms.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ import psutil
 
 from benchmarks.measure import Cost, medians, ratios
 
-PAIRS = 3
+PAIRS = int(os.environ.get("PAIRS", "3"))
 TRACEKIT = [sys.executable, "-m", "tracekit", "analyze", "--format", "json"]
 ROOT = Path(__file__).parents[1]
 

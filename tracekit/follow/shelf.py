@@ -53,7 +53,7 @@ class WindowsByKey(Windows):
         if self.kept is not None and "key" in self.kept and (idle := self._idle(self.kept)).any():
             self.shelf, self.kept = [*self.shelf, compacted(where(self.kept, idle))], where(self.kept, ~idle)
             while len(self.shelf) > 1 and len(self.shelf[-2]) <= 2 * len(self.shelf[-1]):
-                self.shelf[-2:] = [stack(self.shelf[-2:])]
+                self.shelf[-2:] = [compacted(stack(self.shelf[-2:]))]
         if (rows := sum(map(len, self.shelf))) > CHEAPER * self.max_kept:
             why = (
                 f"later events may depend on {rows:,} earlier ones, and there is memory for {CHEAPER * self.max_kept:,}"
@@ -70,7 +70,7 @@ class WindowsByKey(Windows):
             if chosen.any():
                 invoke, completion = pair_calls(rows, ProgramOrder.of(rows))[:2]
                 chosen[invoke] = chosen[completion] = chosen[invoke] | chosen[completion]
-                taken.append(where(rows, chosen))
+                taken.append(compacted(where(rows, chosen)))
             left.append(where(rows, ~chosen))
         self.shelf = [rows for rows in left if len(rows)]
         return taken

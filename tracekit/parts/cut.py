@@ -164,11 +164,13 @@ class InTime(Cut):
     carry: says what each one hands on to the next.
     keeps_whole_run: whether the kept rows are a valid run on their own, so that any violation among them counts.
         One at an open row then waits for the next window.
+    count: gives what the checks would examine in such rows, so that these need not be judged on their own.
     forgets_messages: whether the results are right only if no id of a forgotten message is used again.
     """
 
     carry: Callable[[Window], Carry] = field(kw_only=True)
     keeps_whole_run: bool = field(default=False, kw_only=True)
+    count: Callable[[Execution], Mapping[str, int]] | None = field(default=None, kw_only=True)
     forgets_messages: bool = field(default=False, kw_only=True)
 
 

@@ -202,6 +202,8 @@ class Windows:
 
     def _judge_kept(self, kept: Trace, job: Job) -> dict[str, CheckResult]:
         execution = self._execution(kept, job, False)
+        if self.cut.count:
+            return dict.fromkeys(self.names, CheckResult(examined=self.cut.count(execution)))
         execution.deferred = np.ones(len(execution.trace), np.bool_)
         return judge(execution, job, self.names)
 

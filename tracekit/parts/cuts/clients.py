@@ -109,6 +109,10 @@ def _about(piece: Trace, rows: Int64, code: Why, sentence: str) -> tuple[Stateme
     return tuple(Statement(code, sentence.format(piece.event(int(row)))) for row in rows[:1])
 
 
+def _count(kept: Execution) -> dict[str, int]:
+    return {"operations": len(kept.operations), "keys": len(kept.operations.keys[1])} if len(kept.operations) else {}
+
+
 AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)
 
 CUTS = (
@@ -119,7 +123,7 @@ CUTS = (
     ),
     InTime(
         "in time", ("consistency.linearizable",), client_rows, history_columns, _has_registers, agree=AGREED,
-        carry=carry_registers, keeps_whole_run=True,
+        carry=carry_registers, keeps_whole_run=True, count=_count,
     ),
     Cut(
         "whole, on the clients' events",
