@@ -33,9 +33,9 @@ ALONE = (
 )
 """The work, the recording, and the options."""
 PAIRED = (
-    ("parts against whole: by key", "register-10M-broken.parquet", "--max-memory 1GB", ""),
+    ("parts against whole: by key", "register-10M.parquet", "--max-memory 1GB", ""),
     ("parts against whole: clocks", "clocks.parquet", "--max-memory 1GB", ""),
-    ("parts against whole: Raft", "raft-large-broken.parquet", "--max-memory 1.5GB", ""),
+    ("parts against whole: Raft", "raft-large.parquet", "--max-memory 1.5GB", ""),
     ("one Dask worker against two", "register-large-broken.parquet", "--engine dask:1", "--engine dask:2"),
 )
 """The same, with the options of the other command."""

@@ -22,7 +22,9 @@ from benchmarks.recordings import record
 from tests.parts.forcing import analyze, force_parts, verdicts
 from tracekit.base.words import parse_size, size
 from tracekit.cli.main import main
-from tracekit.parts import analyst, scratch
+from tracekit.parts import analyst, large_input, schedule, scratch
+from tracekit.parts.cut import Cut
+from tracekit.parts.estimate import FileBytes
 from tracekit.trace import memory
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -155,6 +157,16 @@ def test_a_run_that_takes_more_than_was_estimated_is_cut(failing, recordings, mo
     monkeypatch.setattr(failing, unless_large)
     monkeypatch.setattr("tracekit.parts.schedule.PART_ROWS", 20_000)
     assert tracekit.analyze(recordings("register-1000-broken.parquet")).exit_code == 1
+
+
+def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
+    path = recordings("raft-small.parquet", 1)
+    monkeypatch.setattr(schedule.Schedule, "_bytes", lambda self, cut: 1 << 50 if type(cut) is Cut else 1 << 20)
+    monkeypatch.setattr(schedule.Schedule, "_capacity", lambda self, cut: 1 << 20)
+    monkeypatch.setattr(large_input.LargeInput, "_is_small", lambda self, sample: False)
+    monkeypatch.setattr(analyst, "file_bytes", lambda file, room: FileBytes(room, 1))
+    result = tracekit.analyze(path)
+    assert result and "clock.physical" in result.not_checked[0] and result.cuts
 
 
 def test_the_report_draws_the_part_with_the_violation(recordings, monkeypatch, capsys):

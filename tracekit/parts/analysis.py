@@ -34,10 +34,12 @@ def analyze_in_parts(run: LargeRun, settings: Settings, options: Options, sizes:
     request = Request.of(settings.check, settings.expect, settings.all, sample)
     applicable = request.applicable(sample)
     chosen, required = request.choose(applicable, sample)
+    # A check that lacks its bound has no verdict, so the run can pass without it.
+    deciding = frozenset(name for name in required if not chosen[name].only_measures(sample))
     job = Job(
         run.outline,
         options,
-        frozenset(required),
+        deciding,
         request.asked,
         settings.all,
         place.scratch,

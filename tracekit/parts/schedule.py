@@ -192,7 +192,8 @@ class Schedule:
         deal, parts = self.deal(cut)
         findings: Findings = {name: Merged() for name in names}
         largest, capacity = max(map(rows_in, parts), default=0), self._capacity(cut)
-        tasks = [(blocks, cut, names, self.job) for blocks in parts if self.sizes.part or rows_in(blocks) <= capacity]
+        is_chosen = self.sizes.part or type(cut) is Cut  # One part was estimated to fit when it was chosen.
+        tasks = [(blocks, cut, names, self.job) for blocks in parts if is_chosen or rows_in(blocks) <= capacity]
         doubts = [CheckResult(reasons=deal.doubts)]
         if len(tasks) < len(parts):
             what, needed = f"its largest part has {largest:,} events, and", round(largest * self._row_bytes(cut))
