@@ -36,7 +36,7 @@ PAIRED = (
     ("parts against whole: by key", "register-10M.parquet", "--max-memory 1GB", ""),
     ("parts against whole: clocks", "clocks.parquet", "--max-memory 1GB", ""),
     ("parts against whole: Raft", "raft-large.parquet", "--max-memory 1.5GB", ""),
-    ("one Dask worker against two", "register-large-broken.parquet", "--engine dask:1", "--engine dask:2"),
+    ("one Dask worker against two", "register-40M-broken.parquet", "--engine dask:1", "--engine dask:2"),
 )
 """The same, with the options of the other command."""
 

@@ -202,6 +202,7 @@ RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "clocks-large-broken.parquet": (partial(clocks, processes=16, broken=True), 100 * MILLION),
     "raft.parquet": (simulated, 42_700),
     "register-large-broken.parquet": (partial(registers.long_history, stale=True), 50 * MILLION),
+    "register-40M-broken.parquet": (partial(registers.long_history, stale=True), 20 * MILLION),
     "register-10M.parquet": (registers.long_history, 5 * MILLION),
     "raft-large.parquet": (raft.healthy, 370_000),
     "raft-large-broken.parquet": (raft.broken, 370_000),

@@ -34,6 +34,8 @@ from tracekit.trace.memory import BASE
 
 PART_ROWS, FEW_PARTS = 1 << 20, 24
 """Larger parts are no faster, unless there would be more than a few. Every piece writes a block for every bucket."""
+MAX_OPTIONAL_ROWS = 1 << 22
+"""A larger part is not loaded for optional checks alone."""
 BUCKETS_PER_PART = 3
 """Buckets differ in size, so there are several for each part."""
 LINEARIZABLE = "consistency.linearizable"
@@ -100,6 +102,10 @@ class Schedule:
             if cuts[0] is first or (isinstance(first, InTime) and isinstance(cuts[0], InTime)):
                 together.setdefault(cuts[0], []).append(name)
         names = [name for some in together.values() for name in some]
+        is_optional = self.job.required.isdisjoint(names) and not self.job.everything
+        if is_optional and type(first) is Cut and self._rows(first) > MAX_OPTIONAL_ROWS:
+            self.skipped |= dict.fromkeys(names, Why.BUDGET)
+            return names
         try:
             self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
             self._allow_for_lost_sends(together)
