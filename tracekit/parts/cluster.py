@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from tracekit.base.immutable import immutable
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
-from tracekit.trace.memory import BASE, MINIMUM, set_limit
+from tracekit.trace.memory import BASE, MINIMUM, keep_freed, set_limit
 from tracekit.version import TOOL
 
 R = TypeVar("R")
@@ -169,6 +169,7 @@ def _local_worker(memory: int) -> Any:
     class LocalWorker(WorkerPlugin):  # type: ignore[misc]  # Dask's types are not followed
         def setup(self, worker: Any) -> None:
             set_limit(memory)
+            keep_freed()  # Dask makes the allocator give back every freed array, and fresh pages are slow.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
 
     return LocalWorker()
