@@ -23,7 +23,7 @@ from tracekit.ci.outcome import CheckedRun
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.follow.checker import Checker, Progress
-from tracekit.follow.follower import Follower, Status
+from tracekit.follow.follower import TEXT_FACTOR, Follower, Status
 from tracekit.follow.inputs import Input
 from tracekit.follow.logs import Log
 from tracekit.follow.sources import Feed, Tail
@@ -39,6 +39,8 @@ from tracekit.trace.storage import S3
 FINDING = "tracekit.finding/1"
 FIRST_LINE_S = 0.25
 """In a log, the pause between two status lines starts at this and doubles."""
+SAME_SIGNAL_S = 0.25
+"""Signals this close together count as one. `timeout` sends one to the process, and one to its group."""
 
 
 def refuse(at: str, summary: str, advice: str) -> TracekitError:
@@ -182,10 +184,11 @@ def followed(
         if file:
             stack.callback(lambda: file.close(remove=is_over))
         progress, notes = _resume(file, state is not None, names, terminal)
-        inputs = [_open_log(log, config) for log in progress.logs]
+        room = resources.memory - BASE
+        inputs = [_open_log(log, config, room / TEXT_FACTOR / len(names)) for log in progress.logs]
         for one in inputs:
             stack.callback(one.source.close)
-        follower = Follower(inputs, Checker(progress, config, resources.memory - BASE, horizon), terminal, file)
+        follower = Follower(inputs, Checker(progress, config, room, horizon), terminal, file)
         received = stack.enter_context(_stopped_by_signals(follower))
         try:
             has_ended = follower.follow()
@@ -248,23 +251,25 @@ def _can_resume(log: Log) -> bool:
         tail.close()
 
 
-def _open_log(log: Log, config: Config) -> Input:
+def _open_log(log: Log, config: Config, max_text: float) -> Input:
     path, formats = Path(log.name), config.settings(log.name).from_
     if log.name == "-":
-        return Input(Path("stdin"), Feed.of_pipe(None), formats)
+        return Input(Path("stdin"), Feed.of_pipe(None), formats, None, max_text)
     source = Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
-    return Input(path, source, formats, log.position)
+    return Input(path, source, formats, log.position, max_text)
 
 
 @contextmanager
 def _stopped_by_signals(follower: Follower) -> Iterator[list[int]]:
     """The first Ctrl-C or SIGTERM stops following, and the next interrupts. Yields the signals that have arrived."""
     received: list[int] = []
+    times: list[float] = []
 
     def stop(number: int, frame: object) -> None:
         received.append(number)
+        times.append(time.monotonic())
         follower.stop()
-        if len(received) > 1:
+        if times[-1] > times[0] + SAME_SIGNAL_S:
             raise KeyboardInterrupt
 
     numbers = (signal.SIGINT, signal.SIGTERM) if threading.current_thread() is threading.main_thread() else ()

@@ -25,6 +25,7 @@ from tracekit.parts.large_run import Numbering, outline_of
 from tracekit.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.parts.rows import LOST, compacted, conform, stack, where, with_columns, without_columns
 from tracekit.parts.sample import WEIGHT
+from tracekit.registry import formats
 from tracekit.trace.columns import Column
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import Kind
@@ -167,6 +168,8 @@ class Backlog:
         return {log.name: LATEST if log.has_ended else own.get(log.name, EARLIEST) for log in self.logs}
 
     def _frontier(self, log: Log, rows: Trace, moment: Int64) -> int:
+        if log.is_of_server:  # Its next line may change how earlier ones are read.
+            return EARLIEST
         if self.clock is None:
             return LATEST if len(self.logs) == 1 else EARLIEST
         reached, timed = int(readings(log.sample, self.clock).max(initial=EARLIEST)), moment > EARLIEST
@@ -264,7 +267,8 @@ class Backlog:
 
 def may_have_calls(log: Log) -> bool:
     """Whether a log is a client's, or is too short to tell."""
-    return log.has_calls or log.events < ENOUGH
+    readers = [formats().get(account.reader) for account in log.sample.accounts] if log.is_of_server else []
+    return log.has_calls or (log.events < ENOUGH and not any(reader and reader.scattered for reader in readers))
 
 
 def _refuse_moved_times(joined: Trace, logs: Sequence[Log]) -> None:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from math import ceil
 
 import numpy as np
@@ -22,19 +23,20 @@ from tracekit.execution import Execution
 from tracekit.follow.backlog import ENOUGH, LOGICAL, Backlog, Past, may_have_calls
 from tracekit.follow.groups import LINEARIZABLE, MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
 from tracekit.follow.inputs import Arrival
-from tracekit.follow.logs import Log, with_unknown_calls
+from tracekit.follow.logs import Log, freeze, whole_run, with_servers_joined, with_unknown_calls
 from tracekit.follow.shelf import WindowsByKey
 from tracekit.inputs.config import Config
 from tracekit.parts.analysis import comparable_models
 from tracekit.parts.cut import InTime
 from tracekit.parts.estimate import analysis_bytes
-from tracekit.parts.judging import Job
+from tracekit.parts.judging import Job, judge
 from tracekit.parts.merging import Merged, identity
 from tracekit.parts.ordering import EARLIEST, readings
 from tracekit.parts.rows import where
 from tracekit.parts.windows import Windows
 from tracekit.request import Request
 from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
 
@@ -126,6 +128,9 @@ class Checker:
     def advance(self) -> tuple[list[Violation], bool]:
         """Judges what can be judged now. Also returns whether that made a window."""
         backlog = self.backlog()
+        if any(log.is_reread for log in backlog.logs) and len(backlog) > self._capacity(backlog) // 4:
+            freeze(self.progress.logs)
+            backlog = self.backlog()
         job = self.plan(backlog)
         progress, has_caught_up = self.progress, not any(log.has_more for log in self.progress.logs)
         count, violations, groups = self._size_of_window(backlog), [], list[Group]()
@@ -145,7 +150,8 @@ class Checker:
 
     def backlog(self) -> Backlog:
         """Puts the waiting rows in order. Some log must have a summary."""
-        return Backlog(self.progress.logs, self.progress.past, self.config, self.settings.options, self.horizon)
+        logs = with_servers_joined(self.progress.logs)
+        return Backlog(logs, self.progress.past, self.config, self.settings.options, self.horizon)
 
     # Choosing
 
@@ -189,6 +195,8 @@ class Checker:
     def _size_of_window(self, backlog: Backlog) -> int:
         """How many rows make the next window, or 0. If too many wait, the logs that are behind no longer count."""
         most = min(max(MAX_BACKLOG, 2 * FIRST_WINDOW * self.horizon), self._capacity(backlog) // 4)
+        if any(log.is_reread for log in backlog.logs):
+            return 0
         if len(backlog) > most:
             for log in sorted(backlog.logs, key=lambda log: backlog.frontiers[log.name]):
                 if backlog.ready() >= (len(backlog) - self.horizon) // 2 or (log.has_more and backlog.clock):
@@ -250,6 +258,18 @@ class Checker:
         return violations
 
     def _certain_results(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
+        are_servers = all(log.is_of_server for log in backlog.logs if log.summary)
+        found = (self._judge_servers if are_servers else self._judge_backlog)(group, backlog, job)
+        results = {name: _with_only(one, _proven(one.violations, one, group)) for name, one in found.items()}
+        return {name: result for name, result in results.items() if result.violations}
+
+    def _judge_servers(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
+        """Judges logs that are reread as a whole, where the other readings of their guesses can be tried."""
+        unended = partial(_unended, [log for log in backlog.logs if not log.has_ended])
+        run = in_every_reading(unended, whole_run(self.progress.logs, self.config))
+        return {} if _may_have_traitors(run) else judge(Execution(run, job.options), job, group.names)
+
+    def _judge_backlog(self, group: Group, backlog: Backlog, job: Job) -> dict[str, CheckResult]:
         found = {name: one for name, one in _look_ahead(group, backlog.rows, job).items() if one.violations}
         certain = {name: _settled(name, result, backlog) for name, result in found.items() if name in group.names}
         doubtful = [name for name, some in certain.items() if len(some) < len(found[name].violations)]
@@ -261,8 +281,7 @@ class Checker:
                     known = set(map(identity, certain[name]))
                     certain[name] += [one for one in result.violations if identity(one) not in known]
                     found[name] = found[name] if known else result
-        results = {name: _with_only(found[name], _proven(some, found[name], group)) for name, some in certain.items()}
-        return {name: result for name, result in results.items() if result.violations}
+        return {name: _with_only(found[name], some) for name, some in certain.items()}
 
 
 def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:
@@ -303,13 +322,19 @@ def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
     """The job in which the rest of some logs is missing. Only violations that it could not explain are found."""
     if not logs:
         return job
-    outline, sample = job.outline, job.outline.sample
-    names = [name for log in logs for name in (first_seqs(log.sample) if log.events else [log.name])]
-    ends = {name: {**sample.run.coverage.get(name, {}), "end": False} for name in names}
-    sample = replace(sample, run=replace(sample.run, coverage={**sample.run.coverage, **ends}))
+    outline, sample, names = job.outline, _unended(logs, job.outline.sample), _writers(logs)
     if clients := next((log for log in logs if may_have_calls(log)), None):
         sample = with_unknown_calls(sample, f"operations in {clients.name} may be still to come")
     return replace(job, outline=replace(outline, sample=sample, missing={**dict.fromkeys(names, 1), **outline.missing}))
+
+
+def _writers(logs: Collection[Log]) -> list[str]:
+    return [name for log in logs for name in (first_seqs(log.sample) if log.events else [log.name])]
+
+
+def _unended(logs: Collection[Log], trace: Trace) -> Trace:
+    ends = {name: {**trace.run.coverage.get(name, {}), "end": False} for name in _writers(logs)}
+    return replace(trace, run=replace(trace.run, coverage={**trace.run.coverage, **ends}))
 
 
 def _settled(name: str, result: CheckResult, backlog: Backlog) -> list[Violation]:

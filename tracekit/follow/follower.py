@@ -229,7 +229,8 @@ class Follower:
         for log, one in zip(self.logs, self.inputs.values(), strict=True):
             if log.has_more or (one.is_being_written and not log.has_ended and not self.checker.settings.complete):
                 is_cut_short = True
-                notes += [f"the last line of {log.name} was only half written"] if one.drop_unfinished_line() else []
+                if one.drop_unfinished_line() and not log.has_more:
+                    notes.append(f"the last line of {log.name} was only half written")
             self.checker.receive(log, one.close(log.has_more))
         result = final_result(self.checker, is_cut_short)
         required = {check.check for check in result.required}

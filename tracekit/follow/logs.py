@@ -9,7 +9,7 @@ from typing import Any
 from tracekit.base.statements import facts_of
 from tracekit.follow.inputs import Arrival
 from tracekit.inputs.config import Config
-from tracekit.inputs.runs import as_run
+from tracekit.inputs.runs import as_run, join_aligned
 from tracekit.parts.census import Piece, sample_of_log
 from tracekit.parts.rows import stack
 from tracekit.parts.sample import sample_of
@@ -38,6 +38,8 @@ class Log:
     lost: why lines may have been lost.
     maybe_lost: the same, until the next row shows by its `seq` that none was.
     is_left_behind: whether windows no longer wait for it.
+    is_reread: whether its rows are still replaced by later readings, so that no window can have them.
+    is_frozen: whether they were, and later readings are now ignored.
     """
 
     name: str
@@ -52,6 +54,8 @@ class Log:
     lost: str = ""
     maybe_lost: str = ""
     is_left_behind: bool = False
+    is_reread: bool = False
+    is_frozen: bool = False
 
     @property
     def sample(self) -> Trace:
@@ -69,14 +73,28 @@ class Log:
         """Whether it has recorded a client's operation."""
         return self.summary is not None and bool(self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any())
 
+    @property
+    def is_of_server(self) -> bool:
+        """Whether it is reread and has no calls. Such a log may have a line about elections once in a month."""
+        return self.is_reread and not self.has_calls
+
     def add(self, arrival: Arrival) -> None:
         """Takes what has been read."""
         self.position = arrival.position or self.position
         self.has_more, self.has_ended = arrival.has_more, arrival.has_ended
         self.logs_calls_at_end = arrival.logs_calls_at_end
-        if arrival.rows is not None and arrival.summary is not None:
+        if arrival.is_reread:
+            self._replace_rows(arrival)
+        elif arrival.rows is not None and arrival.summary is not None:
             self._add_rows(arrival.rows, arrival.summary)
         self.maybe_lost = self.maybe_lost or arrival.lost
+
+    def _replace_rows(self, arrival: Arrival) -> None:
+        self.lost = self.lost or arrival.lost
+        if arrival.rows is not None and not self.is_frozen:
+            self.is_reread, self.summary = True, arrival.summary
+            self.events, self.pieces = len(arrival.rows), [arrival.rows]
+        self.logs_calls_at_end = self.has_calls
 
     def _add_rows(self, rows: Trace, piece: Piece) -> None:
         if len(rows):
@@ -102,6 +120,30 @@ class Log:
         """The rows that have not been handed to the windows. It must have a summary."""
         self.pieces = [stack(self.pieces)]
         return self.pieces[0]
+
+
+def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
+    """Puts one log in the place of the servers' logs that are reread. Joining may change their names and times."""
+    servers = [log for log in logs if log.is_of_server]
+    if len(servers) < 2:
+        return list(logs)
+    rows = join_aligned([log.rows() for log in servers])
+    joined = replace(
+        servers[0], events=len(rows), pieces=[rows], summary=Piece.of(rows),
+        has_more=any(log.has_more for log in servers), has_ended=all(log.has_ended for log in servers),
+        lost=next((log.lost for log in servers if log.lost), ""),
+    )  # fmt: skip
+    return [joined, *(log for log in logs if not log.is_of_server)]
+
+
+def freeze(logs: Sequence[Log]) -> None:
+    """Keeps the rows of the logs that are reread as they are, so that windows can have them."""
+    joined = {log.name: log for log in with_servers_joined(logs)}
+    for log in filter(lambda log: log.is_reread, logs):
+        own = joined.get(log.name, Log(log.name))
+        log.events, log.pieces, log.summary = own.events, own.pieces, own.summary
+        log.lost = log.lost or f"{log.name} can only be read as a whole, which no longer fits in --max-memory"
+        log.is_reread, log.is_frozen = False, True
 
 
 def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:

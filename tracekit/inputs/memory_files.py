@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -21,7 +22,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.formats.text import coded
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.guesses import in_every_reading, with_evidence
 from tracekit.trace.storage import VirtualPath
 from tracekit.trace.trace import SetAsides, Trace
 
@@ -172,6 +173,6 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
             located = replace(located, source=origin.title, unit=origin.unit or account.unit, notes=notes)
         accounts.append(located)
     skipped = tuple(replace(entry, place=place(entry.place)) for entry in trace.set_aside.first)
-    return replace(
-        trace, columns=columns, accounts=tuple(accounts), set_aside=SetAsides(trace.set_aside.counts, skipped)
-    )
+    inferred = with_evidence(trace.inferred, partial(re.sub, rf"(?<!\S){re.escape(name)}:\d+", lambda at: place(at[0])))
+    set_aside = SetAsides(trace.set_aside.counts, skipped)
+    return replace(trace, columns=columns, accounts=tuple(accounts), set_aside=set_aside, inferred=inferred)

@@ -245,7 +245,7 @@ def as_run(logs: Origins, config: Config) -> Trace:
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
-    run = _join(list(logs))
+    run = join_aligned(list(logs))
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
         from tracekit.mappings.drafts.choices import doubt_choices
 
@@ -253,7 +253,8 @@ def as_run(logs: Origins, config: Config) -> Trace:
     return settings.declare(run, complete)
 
 
-def _join(logs: list[Trace]) -> Trace:
+def join_aligned(logs: list[Trace]) -> Trace:
+    """Joins the logs of one run on one time axis."""
     if len(logs) == 1:
         return logs[0]
     from tracekit.inputs.aligning import align  # a single file does not pay for these imports

@@ -23,6 +23,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.formats.text import head_of
 from tracekit.inputs.config import Config
+from tracekit.inputs.in_pieces.kept_lines import read_sifted
 from tracekit.inputs.paths import Files
 from tracekit.inputs.readers import is_mapping
 from tracekit.inputs.reading import Reader, existing
@@ -123,13 +124,12 @@ class LargeInput:
             )
 
     def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
-        memory = self.place.engine.memory
         if self.place.engine.workers:
             file, formats = file.absolute(), [*map(_absolute, formats)]
         parts = files_of(file)
         if parts and not head_of(parts[0]).startswith(MAGIC):
-            piece = min(PIECE_BYTES, memory // TEXT_FACTOR)
-            return [(survey_text, (file, formats, piece, self.place.scratch))]
+            progress = None if self.place.engine.workers else self._progress_in(file)
+            return [(survey_text, (file, formats, self._piece_bytes, self.place.scratch, progress))]
         if parts and set(formats) <= {NATIVE} and is_trace(parts[0]):
             estimate = file_bytes(parts[0], 0)
             rows = self._piece_rows((estimate.loaded + estimate.extra) / max(1, estimate.rows))
@@ -140,11 +140,18 @@ class LargeInput:
             help="a table needs the columns of docs/reference/trace-format.md for that",
         )  # fmt: skip
 
+    def _progress_in(self, file: Path) -> Callable[[int, int], None]:
+        return partial(self.place.progress, f"reading {file.name}")
+
+    @property
+    def _piece_bytes(self) -> int:
+        return min(PIECE_BYTES, self.place.engine.memory // TEXT_FACTOR)
+
     def _piece_rows(self, row_bytes: float) -> int:
         return max(1000, min(PIECE_ROWS, int(self.place.engine.memory / PIECES_IN_MEMORY / max(1.0, row_bytes))))
 
     def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
-        """A `Reader`. A file that cannot be read in pieces is read whole, if it fits."""
+        """A `Reader`. A file that cannot be read in pieces is read whole, if the lines that matter fit."""
         key = str(file), tuple(formats)
         if key not in self._outcomes or isinstance(file, JoinedPath):
             self._survey([(file, formats)])
@@ -154,9 +161,11 @@ class LargeInput:
             return [with_columns(log.sample, **{LOG: Column(np.full(len(log.sample), len(self.logs) - 1))})]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
-        needed = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file])
-        if needed <= self.place.engine.memory:
-            with suppress(MemoryError):
+        needed, memory = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file]), self.place.engine.memory
+        with suppress(MemoryError):
+            if file.is_file() and (traces := read_sifted(file, formats, self._piece_bytes, self._progress_in(file))):
+                return traces
+            if needed <= memory:
                 return read(file, formats)
         log.found = "\n".join(filter(None, (log.found, f"as a whole it needs more than {size(needed + BASE)}")))
         raise log

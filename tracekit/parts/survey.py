@@ -15,7 +15,7 @@ from tracekit.parts.census import Census, Piece, count_on, sample_of_log, with_m
 from tracekit.parts.scratch import Scratch
 from tracekit.parts.splits import InMemory, RowGroups, Split, Stored
 from tracekit.trace.guesses import Alternative, Guess
-from tracekit.trace.parquet import open_parquet, skipped_before
+from tracekit.trace.parquet import Progress, open_parquet, skipped_before
 from tracekit.trace.trace import Trace
 
 Surveyed = tuple[Split, list[Piece]]
@@ -62,11 +62,13 @@ def survey_split(split: Split) -> list[Surveyed]:
     return [(split, [Piece.of(piece) for piece in split.pieces()])]
 
 
-def survey_text(path: Path, formats: Sequence[str], size: int, scratch: Scratch) -> list[Surveyed]:
+def survey_text(
+    path: Path, formats: Sequence[str], size: int, scratch: Scratch, progress: Progress | None
+) -> list[Surveyed]:
     """A task: reads a text in pieces of `size` bytes, and stores them. Raises like `read_in_pieces`."""
     from tracekit.inputs.in_pieces import read_in_pieces
 
-    pieces = _with_row_numbers(read_in_pieces(path, formats, size))
+    pieces = _with_row_numbers(read_in_pieces(path, formats, size, progress))
     return [(Stored.of(piece, scratch), [replace(Piece.of(piece), dropped_repeats=False)]) for piece in pieces]
 
 

@@ -93,6 +93,11 @@ class Guess(Statement):
         """The same choice among other readings."""
         return Guess(self.code, self.chosen, self.evidence, self.declare, tuple(alternatives), **self.facts)
 
+    def with_evidence(self, reword: Callable[[str], str]) -> Guess:
+        """The same guess, with other words for its evidence and that of its alternatives."""
+        others = [replace(other, evidence=reword(other.evidence)) for other in self.alternatives]
+        return Guess(self.code, self.chosen, reword(self.evidence), self.declare, others, **self.facts)
+
     def frozen(self) -> Guess:
         """The guess as plain data, which outlives its input. Its alternatives can be named but not tried."""
         return self.with_alternatives(replace(other, reread=None, options={}) for other in self.alternatives)
@@ -114,6 +119,11 @@ class Guess(Statement):
 def guesses_among(statements: Iterable[str]) -> list[Guess]:
     """The statements that are guesses."""
     return [statement for statement in statements if isinstance(statement, Guess)]
+
+
+def with_evidence(statements: Iterable[str], reword: Callable[[str], str]) -> tuple[str, ...]:
+    """The statements, with other words for the evidence of those that are guesses."""
+    return tuple(one.with_evidence(reword) if isinstance(one, Guess) else one for one in statements)
 
 
 def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:

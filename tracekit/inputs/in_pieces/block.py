@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.formats.text import constant, offsets_of
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import Guess
+from tracekit.trace.guesses import with_evidence
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.trace import SetAsides, Trace
 
@@ -87,11 +87,5 @@ class Block:
         }
         return replace(
             trace, columns=columns, accounts=accounts, set_aside=SetAsides(trace.set_aside.counts, skipped),
-            run=replace(trace.run, other=other), inferred=tuple(map(self._relocate_guess, trace.inferred)),
+            run=replace(trace.run, other=other), inferred=with_evidence(trace.inferred, moved),
         )  # fmt: skip
-
-    def _relocate_guess(self, guess: str) -> str:
-        if not isinstance(guess, Guess):
-            return guess
-        others = [replace(other, evidence=self.relocate_text(other.evidence)) for other in guess.alternatives]
-        return Guess(guess.code, guess.chosen, self.relocate_text(guess.evidence), guess.declare, others, **guess.facts)

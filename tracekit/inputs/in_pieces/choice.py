@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from tracekit.formats.compression import compression_of
 from tracekit.formats.excerpt import not_in_pieces
@@ -21,6 +22,9 @@ from tracekit.inputs.reading import read_traces, validate_format
 from tracekit.inputs.recognition import INFER, NATIVE, own_reader, recognise, unknown_format
 from tracekit.inputs.wrappers import is_wrapped
 from tracekit.trace.parquet import MAGIC
+
+if TYPE_CHECKING:
+    from tracekit.mappings.mapping import MappingFile
 
 
 def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open: bool) -> dict[str, str]:
@@ -77,10 +81,16 @@ def dialect_of(path: Path, choice: Mapping[str, str]) -> Dialect:
     if name in own:
         return own[name]
     from tracekit.inputs.in_pieces.mapped import Mapped
-    from tracekit.mappings.mapping import LIBRARY, UNSAVED, load_mapping, parse_mapping
+    from tracekit.mappings.mapping import UNSAVED, parse_mapping
 
-    if not name:
-        return Mapped(parse_mapping(choice["draft"], UNSAVED), str(path))
-    if is_mapping(name) or (LIBRARY / f"{name}.toml").is_file():
-        return Mapped(load_mapping(Path(name) if is_mapping(name) else LIBRARY / f"{name}.toml"), str(path))
+    if mapping := mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED):
+        return Mapped(mapping, str(path))
     raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")
+
+
+def mapping_of(name: str) -> MappingFile | None:
+    """Loads the user's mapping or the shipped one with this name, if there is one."""
+    from tracekit.mappings.mapping import LIBRARY
+
+    file = name if is_mapping(name) else str(LIBRARY / f"{name}.toml")
+    return mapping_in(file) if is_mapping(name) or Path(file).is_file() else None

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.formats.compression import MAX_RATIO, SMALL, past_limit
+from tracekit.formats.compression import MAX_RATIO, SMALL, decompressed, past_limit
 from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.native.json_lines import parse_object
 from tracekit.formats.pieces import after_last_line
@@ -35,6 +35,7 @@ from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.rotation import JoinedPath
 from tracekit.trace.join import in_sequence
+from tracekit.trace.parquet import Progress
 from tracekit.trace.trace import Trace
 
 SAMPLE = 1 << 24
@@ -43,7 +44,7 @@ MAX_PENDING = MAX_FIRST_LINE
 """The limit on the bytes that wait for the end of a record, or for the log's first event."""
 
 
-def read_in_pieces(path: Path, formats: Sequence[str], size: int) -> Iterator[Trace]:
+def read_in_pieces(path: Path, formats: Sequence[str], size: int, progress: Progress | None = None) -> Iterator[Trace]:
     """Yields the events of a plain or compressed log, about `size` bytes of text at a time. See `LogReader`.
 
     The last piece has the metadata of the whole log, and may have no events.
@@ -57,7 +58,7 @@ def read_in_pieces(path: Path, formats: Sequence[str], size: int) -> Iterator[Tr
     del start
     for file in files:
         reader.rotate(file)
-        for data, ends in _blocks(file, max(size, 1)):
+        for data, ends in blocks_of(file, max(size, 1), progress):
             piece = reader.feed(data, ends and file is files[-1])
             del data
             if piece is not None:
@@ -65,16 +66,24 @@ def read_in_pieces(path: Path, formats: Sequence[str], size: int) -> Iterator[Tr
             del piece
 
 
-def _blocks(file: Path, size: int) -> Iterator[tuple[bytes, bool]]:
+def blocks_of(file: Path, size: int, progress: Progress | None) -> Iterator[tuple[bytes, bool]]:
     """Yields the contents of a file, and whether they end there. Raises TracekitError TK114 for a compression bomb."""
-    limit, total, ends = max(SMALL, MAX_RATIO * limit_of(file)[0]), 0, False
-    with open_binary(file) as stream:
+    length, total, ends = limit_of(file)[0], 0, False
+    limit = max(SMALL, MAX_RATIO * length)
+    with file.open("rb") as raw, decompressed(raw, str(file)) as stream:
         while not ends:
+            if progress:
+                progress(raw.tell(), length)
             data = read_block(stream, size, file)
             total, ends = total + len(data), len(data) < size
             if total > limit:
                 raise past_limit(str(file), limit)
             yield data, ends
+
+
+def is_too_early(error: TracekitError, size: int) -> bool:
+    """Whether an error about the first bytes of a log may only mean that its first event is still to come."""
+    return error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE) or (error.code in MISFITS and size < HEAD)
 
 
 def _needs_sample(formats: Sequence[str]) -> bool:
@@ -141,6 +150,13 @@ class LogReader:
     def held_back(self) -> bytes:
         """The bytes after `consumed`, which wait for the end of their record."""
         return self._pending
+
+    @property
+    def untouched(self) -> list[tuple[str, bytes]] | None:
+        """The name and the bytes of each file so far, unless some have become a piece."""
+        if self._stream and self._stream.totals.accounts:
+            return None
+        return [(position.name, data) for position, data in (*self._tails, (self._position, self._pending))]
 
     @property
     def logs_calls_at_end(self) -> bool:
@@ -212,10 +228,9 @@ class LogReader:
         try:
             piece = stream.read(block, lines, position.path, is_last=end is _End.LOG, may_wait=not end)
         except TracekitError as error:
-            has_no_events = error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE)
-            if end or stream.rows or not (has_no_events or (error.code in MISFITS and len(data) < HEAD)):
+            if end or stream.rows or not is_too_early(error, len(data)):
                 raise
-            return None  # The first event may be still to come.
+            return None
         if piece is not None:
             position.consumed, position.lines = position.consumed + own, position.lines + lines
         return piece

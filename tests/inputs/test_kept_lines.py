@@ -1,0 +1,104 @@
+"""A server's log means the same without the lines that `KeptLines` leaves out."""
+
+import gzip
+import json
+import random
+import re
+from datetime import datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from tests.inputs.in_pieces import events
+from tests.mappings.test_systems import REAL, real
+from tests.parts.forcing import analyze, force_parts
+from tracekit.inputs.in_pieces import kept_lines
+from tracekit.inputs.in_pieces.kept_lines import KeptLines, read_sifted
+from tracekit.inputs.reading import read_traces
+from tracekit.trace.guesses import guesses_among
+
+MAPPED = sorted(folder.name for folder in REAL.iterdir() if folder.name not in ("etcd", "zookeeper"))
+START = datetime.fromisoformat("2026-03-04T10:00:00")
+
+
+@pytest.fixture(autouse=True)
+def _sift_small_logs(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(kept_lines, "MIN_SIFTED", 1)
+
+
+def meaning(trace):
+    guesses = [guess.to_json() for guess in guesses_among(trace.inferred)]
+    return events([trace]), trace.accounts, dict(trace.set_aside.counts), trace.inferred, guesses
+
+
+def consul(node, elections, draw, seconds=28):
+    """A busy server's log. elections: the term that it wins in some seconds."""
+    lines = []
+    for tick in range(100 * seconds):
+        at = START + timedelta(milliseconds=10 * tick + draw.randrange(-30, 30))  # Threads log out of order.
+        stamp = f"{at.isoformat(timespec='milliseconds')}Z [INFO]  agent"
+        if term := tick % 100 == 50 and elections.get(tick // 100):
+            name = f'"Node at 10.0.0.{node}:8300 [Candidate]"' if node else '"Node at 0.0.0.0:8300 [Candidate]"'
+            lines.append(f"{stamp}.server.raft: entering candidate state: node={name} term={term}")
+            lines.append(f"{stamp}.server.raft: election won: term={term} tally=2")
+        lines += draw.choices([[f"{stamp}.http: request {tick}"], ["", "\tat a stack frame"]], [20, 1])[0]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def arrangements(logs):
+    yield logs[0]
+    yield "".join(logs)
+    yield "".join(f"node {number}:\n{log}" for number, log in enumerate(logs))
+    yield "".join(f"Here is the next one:\n```\n{log}```\n" for log in logs).rstrip()
+    yield "".join(reversed(logs[0].splitlines(keepends=True)))
+    yield "".join(sorted("".join(logs).splitlines(keepends=True)))
+    yield "".join(logs).replace("\n", "\r\n")
+
+
+def assert_same(text, formats, size):
+    Path("n1.log").write_bytes(text.encode())
+    (whole,), (sifted,) = read_traces("n1.log", formats), read_sifted(Path("n1.log"), formats, size)
+    assert meaning(sifted) == meaning(whole)
+
+
+@pytest.mark.parametrize("name", MAPPED)
+def test_real_logs_in_any_arrangement(name):
+    reader = read_traces(REAL / name / "n1.log")[0].accounts[0].reader
+    for text in arrangements(real(name)):
+        assert_same(text, [reader], 700)
+
+
+@pytest.mark.parametrize("nodes", [(1, 2), (0, 0)])
+def test_busy_logs_in_any_arrangement(nodes):
+    draw = random.Random(1)
+    for text in arrangements([consul(nodes[0], {3: 2, 9: 3}, draw), consul(nodes[1], {20: 4}, draw)]):
+        assert_same(text, [], 100_000)
+
+
+def test_little_is_kept_and_it_can_be_restored():
+    text = consul(1, {3: 2, 25: 3}, random.Random(2)).encode()
+    lines = KeptLines(Path("n1.log"), [])
+    for start in range(0, len(text), 50_000):
+        lines.add(text[start : start + 50_000])
+        lines = KeptLines.restored(Path("n1.log"), [], json.loads(json.dumps(lines.state())))
+    Path("n1.log").write_bytes(text)
+    assert meaning(lines.read()[0]) == meaning(read_traces("n1.log")[0])
+    assert len(lines.text) < len(text) / 8
+
+
+def test_large_logs_that_are_rotated_and_compressed(capsys, monkeypatch):
+    draw = random.Random(3)
+    first, second = consul(1, {3: 2, 25: 3}, draw).splitlines(keepends=True), consul(2, {26: 3}, draw)
+    Path("n1.log.1.gz").write_bytes(gzip.compress("".join(first[:1500]).encode()))
+    Path("n1.log").write_text("".join(first[1500:]))
+    Path("n2.log").write_text(second)
+    arguments, sizes = ("n1.log.1.gz", "n1.log", "n2.log"), []
+    code, (whole,), _ = analyze(capsys, *arguments)
+    force_parts(monkeypatch, 1000)
+    monkeypatch.setattr(kept_lines, "read_traces", lambda *a: sizes.append(len(a[0].read_bytes())) or read_traces(*a))
+    again, (sifted,), _ = analyze(capsys, *arguments)
+    assert code == again == 1 and 0 < max(sizes) < len(second) / 8
+    assert re.sub(r'"seconds": [^,}]+', "", json.dumps(sifted["checks"])) == re.sub(
+        r'"seconds": [^,}]+', "", json.dumps(whole["checks"])
+    )
