@@ -8,6 +8,8 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial
 from itertools import chain, islice
 from math import inf
@@ -20,6 +22,7 @@ MIN_SLICE = 200_000
 """Fewer rows than this are not worth a thread."""
 THREAD_BYTES = 32 << 20
 """The memory for a thread's stack and its first allocations."""
+_spared = ContextVar("spared", default=0)
 
 
 def require_memory(size: int) -> None:
@@ -66,30 +69,30 @@ class Task(Generic[R]):
 
 def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
     """Applies the function to each item, on all processors."""
-    if len(items) < 2:
+    if len(items) < 2 or processors() < 2:
         return list(map(function, items))
-    processors = threading.Semaphore(_processors())
+    free = threading.Semaphore(processors())
 
     def work(item: T) -> R:
         try:
             return function(item)
         finally:
-            processors.release()
+            free.release()
 
-    tasks = [Task(partial(work, item)) for item in items if processors.acquire()]
+    tasks = [Task(partial(work, item)) for item in items if free.acquire()]
     return [task.result() for task in tasks]
 
 
 def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
     """Yields the results of `parallel_map` in order, and takes only as many items ahead as there are processors."""
     first = list(islice(items, 2))
-    if len(first) < 2:
-        yield from map(function, first)
+    if len(first) < 2 or processors() < 2:
+        yield from map(function, chain(first, items))
         return
     tasks: deque[Task[R]] = deque()
     for item in chain(first, items):
         tasks.append(Task(partial(function, item)))
-        if len(tasks) > _processors():
+        if len(tasks) > processors():
             yield tasks.popleft().result()
     while tasks:
         yield tasks.popleft().result()
@@ -97,9 +100,20 @@ def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[
 
 def slices(length: int) -> list[slice]:
     """Divides rows among the processors, for `parallel_map`. No result may depend on where they are divided."""
-    parts = max(1, min(_processors(), length // MIN_SLICE))
+    parts = max(1, min(processors(), length // MIN_SLICE))
     return [slice(length * part // parts, length * (part + 1) // parts) for part in range(parts)]
 
 
-def _processors() -> int:
-    return min(os.cpu_count() or 1, 8)
+@contextmanager
+def sparing_one_processor() -> Iterator[None]:
+    """Within the block, this thread's parallel work leaves a processor to another thread."""
+    token = _spared.set(1)
+    try:
+        yield
+    finally:
+        _spared.reset(token)
+
+
+def processors() -> int:
+    """How many threads may work at once."""
+    return max(1, min(os.cpu_count() or 1, 8) - _spared.get())

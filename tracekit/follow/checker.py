@@ -32,7 +32,6 @@ from tracekit.parts.estimate import analysis_bytes
 from tracekit.parts.judging import Job, judge
 from tracekit.parts.merging import Merged, identity
 from tracekit.parts.ordering import EARLIEST, readings
-from tracekit.parts.rows import where
 from tracekit.parts.windows import Windows
 from tracekit.request import Request
 from tracekit.results import CheckResult, Violation
@@ -211,7 +210,8 @@ class Checker:
     def _make_window(self, backlog: Backlog, count: int, job: Job) -> list[Violation]:
         job = with_open_ends(job, [log for log in backlog.logs if log.is_left_behind and not log.has_ended])
         chosen = backlog.consistent(count)
-        window, violations = where(backlog.rows, chosen), []
+        window = backlog.rows.select(slice(0, count) if chosen[:count].all() else np.flatnonzero(chosen))
+        violations = []
         for group in self.progress.groups:
             before = copy_of(group) if isinstance(group, Windows) else group
             if fresh := feed(group, window, job, False):

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import gc
 import hashlib
-import threading
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from itertools import islice
 from typing import NamedTuple, Protocol
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.threads import Task
+from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
 from tracekit.follow.checker import Checker
 from tracekit.follow.inputs import Arrival, Input
@@ -26,7 +24,7 @@ from tracekit.results import Result, Verdict, Violation
 POLL_S = 0.1
 REST = 1
 """After judging ahead, the follower rests this many times as long as that took."""
-MAX_READ, TEXT_FACTOR = 1 << 25, 25
+MAX_READ, TEXT_FACTOR = 24 << 20, 25
 """The most bytes that one round reads. There must be room for this many times as much."""
 MIN_OVERLAPPED = 1 << 20
 """After a round with this many bytes, the next is read in a thread."""
@@ -59,11 +57,10 @@ class Status:
 
 
 class _Round(NamedTuple):
-    """What was read of each log, when that began, and how long it took."""
+    """What was read of each log, and when that began."""
 
     arrivals: dict[str, Arrival]
     started: float
-    seconds: float
 
 
 class Display(Protocol):
@@ -95,9 +92,10 @@ class Follower:
         self.checker, self.display, self.state, self.logs = checker, display, state, checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
         self._started, self._stopped = time.monotonic(), float("inf")
-        self._judged_s = self._judge_due = self._may_save = self._save_due = 0.0
+        self._judge_due = self._may_save = self._save_due = 0.0
         self._is_saved = False
         self._told: set[str] = set()
+        self._frozen_after: set[bool] = set()
 
     def stop(self) -> None:
         """Makes `follow` return once it has read what is there. A signal handler or another thread may call this."""
@@ -118,19 +116,16 @@ class Follower:
                 if latest.started > self._stopped + (GRACE_S if is_behind else 0):
                     self._save()
                     return False
-                # The next round is read during this one, and as late as possible, so that it has the newest lines.
-                is_done, delay_s = threading.Event(), 0.0 if is_behind else self._judged_s - latest.seconds
-                reading = Task(partial(self._read_later, is_done, delay_s)) if is_behind or is_busy else None
+                reading = Task(self._read_meanwhile) if is_behind or is_busy else None
                 self._work(is_behind)
-                is_done.set()
                 if reading is None:
                     time.sleep(max(0.0, latest.started + POLL_S - time.monotonic()))
         finally:
             gc.unfreeze()
 
-    def _read_later(self, is_done: threading.Event, delay_s: float) -> _Round:
-        is_done.wait(max(0.0, delay_s))
-        return self._read()
+    def _read_meanwhile(self) -> _Round:
+        with sparing_one_processor():  # for the checks
+            return self._read()
 
     def _read(self) -> _Round:
         started, names = time.monotonic(), [name for name in self.inputs if name not in self.checker.ahead]
@@ -141,7 +136,7 @@ class Follower:
         for done, name in enumerate(names):  # What a short log leaves of its share goes to the others.
             arrivals[name] = self.inputs[name].read(max(1, left // (len(names) - done)))
             left -= arrivals[name].size
-        return _Round(arrivals, started, time.monotonic() - started)
+        return _Round(arrivals, started)
 
     def _receive(self, arrivals: dict[str, Arrival]) -> None:
         is_first = False
@@ -157,17 +152,22 @@ class Follower:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
             violations, made_window = self.checker.advance()
-            self._judged_s = time.monotonic() - started
-            self._judge_due = 0.0 if made_window else time.monotonic() + REST * self._judged_s
+            self._judge_due = 0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
             self._is_saved = False
             self._print(violations)
-            if made_window and not gc.get_freeze_count():
-                gc.freeze()  # The collection after each window then looks only at what is new.
+            self._collect_garbage(made_window)
         self._tell_limits()
         if not self._is_saved and time.monotonic() >= self._save_due:
             self._save()
         if is_behind or not self.checker.has_work or started < self._judge_due:
             self.display.status(self._status(is_behind))
+
+    def _collect_garbage(self, made_window: bool) -> None:
+        """What is derived from a window refers back to it, and has too few objects for the collector to start."""
+        gc.collect()
+        if made_window not in self._frozen_after:  # The first rounds import much, which need not be looked at again.
+            self._frozen_after.add(made_window)
+            gc.freeze()
 
     def _save(self) -> None:
         started = time.monotonic()

@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.formats.compression import past_limit
 from tracekit.formats.text import (
@@ -74,9 +75,12 @@ class Text:
     ends_with_feed: whether the last of them is complete.
     """
 
-    def __init__(self, path: Path, contents: bytes | None = None) -> None:
-        """contents: what to read in place of the file's own, as one piece."""
-        self.path, self._contents = path, contents
+    def __init__(self, path: Path, contents: bytes | None = None, *, is_excerpt: bool = False) -> None:
+        """contents: what to read in place of the file's own, as one piece.
+
+        is_excerpt: the file is of a bounded size already, so pieces are needed only to share the work.
+        """
+        self.path, self._contents, self._at_once = path, contents, is_excerpt and processors() == 1
         self.size = self.lines = 0
         self.ends_with_feed = self._is_marked = False
         self._sizes: list[int] = []
@@ -106,10 +110,10 @@ class Text:
         self.size, limit = limit_of(self.path)
         with open_binary(self.path) as stream:
             self._is_marked = read_block(stream, len(BOM_UTF8), self.path) == BOM_UTF8
-        data, total = b"", 0
+        data, total, least = b"", 0, max(PIECE, self.size + 1 if self._at_once else 0)
         with open_stream(self.path) as stream:
             while True:
-                wanted = max(PIECE, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
+                wanted = max(least, len(data))  # A piece that cannot end yet doubles, so the time stays linear.
                 block = read_block(stream, wanted, self.path)
                 total += len(block)
                 if total > limit:

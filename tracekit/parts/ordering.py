@@ -52,10 +52,12 @@ def moments(trace: Trace, times: Int64, highest: Int64) -> Int64:
     """
     rows = ProgramOrder.of(trace).rows
     process = trace.process[rows].astype(np.int64)
-    distinct, rank = np.unique(np.maximum(times[rows], highest[process]), return_inverse=True)
+    own = np.maximum(times[rows], highest[process])
+    if ((own[1:] < own[:-1]) & (process[1:] == process[:-1])).any():
+        distinct, rank = np.unique(own, return_inverse=True)
+        own = distinct[np.maximum.accumulate(process * len(trace) + rank) - process * len(trace)]
     moment = np.empty(len(trace), np.int64)
-    moment[rows] = distinct[np.maximum.accumulate(process * len(trace) + rank) - process * len(trace)]
-    highest[process] = moment[rows]  # Of several assignments to a cell, the last one stays.
+    moment[rows] = highest[process] = own  # Of several assignments to a cell, the last one stays.
     return moment
 
 

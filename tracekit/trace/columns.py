@@ -112,9 +112,10 @@ class Column:
         assert self.texts is not None, "only text has codes"
         return str(self.texts[int(code)].as_py())
 
-    def take(self, rows: NDArray[Any]) -> Column:
-        """Returns the given rows, in the given order. Codes keep their meaning."""
-        return Column(self.values[rows], None if self.stored_valid is None else self.present[rows], self.texts)
+    def take(self, rows: NDArray[Any] | slice) -> Column:
+        """Returns the given rows, in the given order. Codes keep their meaning. A slice is not copied."""
+        valid = None if self.stored_valid is None else _take(self.present, rows)
+        return Column(_take(self.values, rows), valid, self.texts)
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow array. Strings are dictionary-encoded."""
@@ -181,14 +182,20 @@ class ListColumn:
             differ[owner[one_lacks | column.differs(here, there)]] = True
         return differ if valid is None else differ & valid[first] & valid[second]
 
-    def take(self, rows: NDArray[Any]) -> ListColumn:
-        """Returns the given rows, in the given order."""
-        rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows
+    def take(self, rows: NDArray[Any] | slice) -> ListColumn:
+        """Returns the given rows, in the given order. A slice needs both ends, and its items are not copied."""
         starts = self.offsets
-        lengths = starts[rows + 1] - starts[rows]
-        offsets = np.zeros(len(rows) + 1, np.int64)
-        np.cumsum(lengths, out=offsets[1:])
-        members = np.arange(offsets[-1]) + np.repeat(starts[rows] - offsets[:-1], lengths)
+        members: Int64 | slice
+        if isinstance(rows, slice):
+            offsets = starts[rows.start : rows.stop + 1] - starts[rows.start]
+            members = slice(starts[rows.start], starts[rows.stop])
+        else:
+            rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows
+            lengths = starts[rows + 1] - starts[rows]
+            offsets = np.zeros(len(rows) + 1, np.int64)
+            np.cumsum(lengths, out=offsets[1:])
+            members = np.repeat(starts[rows] - offsets[:-1], lengths)
+            members += np.arange(offsets[-1])
         items = (
             self.items.take(members)
             if isinstance(self.items, Column)
@@ -373,6 +380,11 @@ def _flat(array: pa.ChunkedArray) -> Column:
     column = reader.finish()
     assert isinstance(column, Column), "lists of lists are refused before"
     return column
+
+
+def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
+    """Does what indexing does. `take` is faster where it applies."""
+    return values.take(rows) if isinstance(rows, np.ndarray) and rows.dtype == np.intp else values[rows]
 
 
 def concatenate_alike(columns: Sequence[Column]) -> Column:

@@ -382,8 +382,8 @@ class Trace:
         values = {name: column.at(row) for name, column in self.columns.items() if name != RUN_SEQ}
         return {name: value for name, value in values.items() if value is not None}
 
-    def select(self, rows: NDArray[Any]) -> Trace:
-        """Returns the trace of some rows, given as a mask or as numbers. All metadata stays, including coverage."""
+    def select(self, rows: NDArray[Any] | slice) -> Trace:
+        """Returns the trace of some rows: a mask, numbers or a slice. All metadata stays, including coverage."""
         return replace(
             self,
             kept=(np.arange(len(self)) if self.kept is None else self.kept)[rows],

@@ -117,7 +117,7 @@ class _Log:
 
     def __init__(self, path: Path, excerpt: Excerpt) -> None:
         self.path = path
-        self.text = Text(path)
+        self.text = Text(path, is_excerpt=excerpt.is_piece)
         self.memory = excerpt.memory
         self.rejects = Ledger(path.name, NAME, self.text, excerpt=excerpt)
         self.metadata = Metadata(str(path), self.rejects)

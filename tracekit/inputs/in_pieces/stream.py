@@ -20,7 +20,7 @@ from tracekit.inputs.in_pieces.dialect import Dialect, Reading, doubt
 from tracekit.inputs.in_pieces.totals import Totals
 from tracekit.inputs.memory_files import MemoryPath
 from tracekit.trace.assemble import file_order
-from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.guesses import ANY_FIELD, Guess
 from tracekit.trace.join import has_line_order
 from tracekit.trace.repetitions import without_repetitions
@@ -196,22 +196,5 @@ def _loosely_typed(piece: Trace) -> dict[str, AnyColumn]:
 
 def _select(trace: Trace, rows: Int64) -> Trace:
     """Does what `Trace.select` does and forgets the rows' numbers. Consecutive rows are not copied."""
-    if len(rows) == len(trace):
-        return replace(trace, kept=None)
-    if not len(rows) or rows[-1] - rows[0] >= len(rows):
-        return replace(trace.select(rows), kept=None)
-    some = slice(rows[0], rows[-1] + 1)
-    return replace(
-        trace, process=trace.process[some], seq=trace.seq[some], kind=trace.kind[some], kept=None,
-        columns={name: _slice(column, some) for name, column in trace.columns.items()},
-    )  # fmt: skip
-
-
-def _slice(column: AnyColumn, rows: slice) -> AnyColumn:
-    valid = None if column.valid is None or column.valid[rows].all() else column.valid[rows]
-    if isinstance(column, Column):
-        return Column(column.values[rows], valid, column.texts)
-    offsets, items = column.offsets[rows.start : rows.stop + 1], column.items
-    members: Any = slice(offsets[0], offsets[-1])
-    items = items.take(members) if isinstance(items, Column) else {k: item.take(members) for k, item in items.items()}
-    return ListColumn(offsets - offsets[0], items, valid)
+    is_run = len(rows) and rows[-1] - rows[0] < len(rows)
+    return replace(trace.select(slice(rows[0], rows[-1] + 1) if is_run else rows), kept=None)
