@@ -23,7 +23,7 @@ from tracekit.ci.outcome import CheckedRun
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.follow.checker import Checker, Progress
-from tracekit.follow.follower import TEXT_FACTOR, Follower, Status
+from tracekit.follow.follower import Follower, Status
 from tracekit.follow.inputs import Input
 from tracekit.follow.logs import Log
 from tracekit.follow.sources import Feed, Tail
@@ -31,6 +31,7 @@ from tracekit.follow.state import StateFile, default_path, describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
 from tracekit.parts.analyst import HORIZON, Resources
+from tracekit.parts.estimate import TEXT_FACTOR
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Result, Violation, violation_json
 from tracekit.trace.memory import BASE

@@ -20,9 +20,10 @@ from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
 from tracekit.results import CheckResult, Verdict
 
+LINEARIZABLE = "consistency.linearizable"
 IMPLIES: Mapping[str, tuple[str, ...]] = {
     # A linearization respects each client's order, because that order is part of real time.
-    "consistency.linearizable": ("consistency.sequential",),
+    LINEARIZABLE: ("consistency.sequential",),
     # One legal order of all operations gives both an arbitration of the writes and a view for every session.
     "consistency.sequential": ("consistency.causal-convergence", "consistency.causal-memory"),
     # With causal order as visibility, a single arbitration satisfies all four session guarantees.
@@ -136,7 +137,7 @@ def comparable(execution: Execution) -> frozenset[str]:
     """
     if execution.options.causality == "sessions" and _clients_in_real_time(execution):
         return RELATED
-    return RELATED - {"consistency.linearizable"}
+    return RELATED - {LINEARIZABLE}
 
 
 def _clients_in_real_time(execution: Execution) -> bool:

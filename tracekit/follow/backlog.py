@@ -9,22 +9,23 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.follow.logs import Log, sample_of_run
 from tracekit.history.operations import client_rows
-from tracekit.inputs.aligning import time_range
 from tracekit.inputs.config import Config
 from tracekit.order.matching import Messages
 from tracekit.order.program import ProgramOrder
 from tracekit.order.real_time import compare_clocks
 from tracekit.parts.census import Census, by_row, largest
-from tracekit.parts.large_run import Numbering, outline_of
+from tracekit.parts.clocks import arrives_early
+from tracekit.parts.large_run import Numbering, has_moved_times, outline_of
 from tracekit.parts.ordering import EARLIEST, best_clock, moments, must_wait, readings
 from tracekit.parts.rows import LOST, compacted, conform, stack, where, with_columns, without_columns
 from tracekit.parts.sample import WEIGHT
+from tracekit.parts.traffic import without_send
 from tracekit.registry import formats
 from tracekit.trace.columns import Column
 from tracekit.trace.join import in_folder
@@ -132,21 +133,14 @@ class Backlog:
         time = self._traffic.get("time_ns")
         if "message" not in sample or time is None:
             return "vclock" in sample or bool(sample.run.channels and sample.is_kind(Kind.RECEIVE).any())
-        receives = np.flatnonzero(self._messages.send_of >= 0)
-        sends = self._messages.send_of[receives]
-        return bool((~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])).any())
+        return arrives_early(self._messages, time)
 
     @cached_property
     def _awaits_send(self) -> Bool:
         """The receives whose send has not come, although the run records such sends."""
         awaits, sample = np.zeros(len(self._traffic), np.bool_), self.outline.sample
-        if "message" in sample and len(orphans := self._messages.orphans):
-            names, all_names = self._traffic.get("name"), sample.get("name")
-            if names is not None and all_names is not None and names.texts is not None:
-                sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
-                codes = [-1 if name is None else names.code(str(name)) for name in sent]
-                orphans = orphans[isin(names.values[orphans], codes)]
-            awaits[orphans] = True
+        if "message" in sample:
+            awaits[without_send(self._traffic, self._messages, sample)] = True
         return awaits[len(awaits) - len(self) :][self._order]
 
     # Time
@@ -272,9 +266,7 @@ def may_have_calls(log: Log) -> bool:
 
 
 def _refuse_moved_times(joined: Trace, logs: Sequence[Log]) -> None:
-    """Joining may move a log whose times lack a date to another day, and its rows would not follow."""
-    ranges = [times for log in logs if (times := time_range(log.sample))]
-    if ranges and time_range(joined) != (min(first for first, _ in ranges), max(last for _, last in ranges)):
+    if has_moved_times(joined, [log.sample for log in logs]):
         raise TracekitError(
             "TK346", "these logs cannot be followed together", at=", ".join(log.name for log in logs),
             found="times that lack a date or a zone, and that begin on different days",

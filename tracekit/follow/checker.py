@@ -19,9 +19,10 @@ import numpy as np
 
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.consistency import ladder
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.follow.backlog import ENOUGH, LOGICAL, Backlog, Past, may_have_calls
-from tracekit.follow.groups import LINEARIZABLE, MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
+from tracekit.follow.groups import MORE_MEMORY, Collected, Group, assign, best_cut, copy_of, look_ahead
 from tracekit.follow.inputs import Arrival
 from tracekit.follow.logs import Log, freeze, whole_run, with_servers_joined, with_unknown_calls
 from tracekit.follow.shelf import WindowsByKey

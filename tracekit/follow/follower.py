@@ -18,14 +18,15 @@ from tracekit.follow.inputs import Arrival, Input
 from tracekit.follow.logs import Log
 from tracekit.follow.state import StateFile
 from tracekit.follow.verdict import final_result, with_fewer_listed
+from tracekit.parts.estimate import TEXT_FACTOR
 from tracekit.parts.merging import identity
 from tracekit.results import Result, Verdict, Violation
 
 POLL_S = 0.1
 REST = 1
 """After judging ahead, the follower rests this many times as long as that took."""
-MAX_READ, TEXT_FACTOR = 24 << 20, 25
-"""The most bytes that one round reads. There must be room for this many times as much."""
+MAX_READ = 24 << 20
+"""The most bytes that one round reads. The allocator would get fresh pages for every block of 32 MiB."""
 MIN_OVERLAPPED = 1 << 20
 """After a round with this many bytes, the next is read in a thread."""
 GRACE_S = 2.0

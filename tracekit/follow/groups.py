@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import size
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.follow.shelf import WindowsByKey
 from tracekit.parts.cut import UNREAD, ByColumn, Cut, InTime
@@ -21,7 +22,6 @@ from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.trace import Trace
 
-LINEARIZABLE = "consistency.linearizable"
 AFTERWARDS = "analyze the logs without --follow when they have ended"
 MORE_MEMORY = "allow more with --max-memory"
 

@@ -9,10 +9,11 @@ from tracekit.analysis import conclude, describe_unchecked
 from tracekit.base.statements import Statement, Why, has_code
 from tracekit.base.words import listed
 from tracekit.consistency import ladder
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution, Options
 from tracekit.follow.backlog import Backlog
 from tracekit.follow.checker import LISTED, MAX_CULPRITS, Checker, Progress, feed, with_open_ends
-from tracekit.follow.groups import AFTERWARDS, LINEARIZABLE, Group
+from tracekit.follow.groups import AFTERWARDS, Group
 from tracekit.follow.logs import Log, whole_run
 from tracekit.follow.shelf import WindowsByKey
 from tracekit.parts.analysis import comparable_models

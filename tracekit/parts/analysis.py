@@ -10,6 +10,7 @@ from tracekit.analysis import conclude, describe_unchecked
 from tracekit.base.statements import Why
 from tracekit.base.threads import Task
 from tracekit.consistency import ladder
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution, Options
 from tracekit.inputs.settings import Settings
 from tracekit.parts.census import NO_OVERLAP
@@ -17,7 +18,7 @@ from tracekit.parts.clocks import clocks_may_differ
 from tracekit.parts.engines import Workplace
 from tracekit.parts.judging import Job
 from tracekit.parts.large_run import LargeRun
-from tracekit.parts.schedule import LINEARIZABLE, Schedule, Sizes
+from tracekit.parts.schedule import Schedule, Sizes
 from tracekit.request import Request
 from tracekit.results import Result
 from tracekit.trace.trace import Outline
@@ -70,7 +71,7 @@ def comparable_models(outline: Outline, in_program_order: bool, sample: Executio
     """As `ladder.comparable`: linearizability implies the others only if each client's calls follow each other."""
     overlap = outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
     in_turn = in_program_order and overlap < 0 and sample.options.causality == "sessions"
-    return ladder.RELATED if in_turn else ladder.RELATED - {"consistency.linearizable"}
+    return ladder.RELATED if in_turn else ladder.RELATED - {LINEARIZABLE}
 
 
 def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:

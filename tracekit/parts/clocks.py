@@ -11,12 +11,14 @@ from collections.abc import Sequence
 import numpy as np
 
 from tracekit.execution import Execution
+from tracekit.order.matching import Messages
 from tracekit.order.real_time import Basis, compare_clocks
 from tracekit.parts.cut import ByColumn, Labels, labels_of
 from tracekit.parts.dealing import load_part
 from tracekit.parts.judging import Job
 from tracekit.parts.schedule import Schedule
 from tracekit.parts.scratch import Block
+from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
 BY_MESSAGE = ByColumn(
@@ -41,17 +43,22 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     if "message" not in trace:  # Only all events together show which ones vector clocks or channels link.
         return "vclock" in trace or bool(trace.run.channels)
     deal, parts = schedule.deal(BY_MESSAGE)
-    early = any(
-        list(schedule.place.tasks("comparing clocks", _arrives_early, [(blocks, schedule.job) for blocks in parts]))
-    )
+    tasks = [(blocks, schedule.job) for blocks in parts]
+    early = any(list(schedule.place.tasks("comparing clocks", _arrives_early_in, tasks)))
     schedule.place.scratch.remove(deal.blocks)
     return early
 
 
-def _arrives_early(blocks: Sequence[Block], job: Job) -> bool:
-    """A task: whether a message of a part was received before it was sent, or lacks a time."""
+def _arrives_early_in(blocks: Sequence[Block], job: Job) -> bool:
+    """A task: examines a part of `BY_MESSAGE`."""
     execution = Execution(load_part(blocks, BY_MESSAGE, job))
-    time, receives = execution.trace.get("time_ns"), np.flatnonzero(execution.messages.send_of >= 0)
-    sends = execution.messages.send_of[receives]
+    time = execution.trace.get("time_ns")
     assert time is not None, "the cut has this column"
+    return arrives_early(execution.messages, time)
+
+
+def arrives_early(messages: Messages, time: Column) -> bool:
+    """Whether a message was received before it was sent, or lacks a time."""
+    receives = np.flatnonzero(messages.send_of >= 0)
+    sends = messages.send_of[receives]
     return bool((~time.has(sends) | ~time.has(receives) | (time.values[receives] < time.values[sends])).any())

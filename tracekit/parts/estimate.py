@@ -25,6 +25,8 @@ PER_VALUE, PER_CLOCK_ENTRY, PER_STEP = 14, 6, 100
 PER_ABSENT_VALUE = 2
 COMPRESSION, TEXT_EXTRA = 15, 5
 """How many times larger than its file a compressed text may be, and how many times its size reading it may take."""
+TEXT_FACTOR = 25
+"""A piece of text needs room for this many times its size, until it has been checked."""
 TINY = 2000
 
 

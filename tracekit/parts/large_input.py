@@ -34,8 +34,8 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.tables import is_trace
 from tracekit.parts.analysis import analyze_in_parts
 from tracekit.parts.engines import Engine, Local, Progress, Workplace
-from tracekit.parts.estimate import analysis_bytes, file_bytes
-from tracekit.parts.large_run import LOG, LargeRun
+from tracekit.parts.estimate import TEXT_FACTOR, analysis_bytes, file_bytes
+from tracekit.parts.large_run import LOG, LargeRun, has_moved_times
 from tracekit.parts.rows import with_columns
 from tracekit.parts.sample import WEIGHT
 from tracekit.parts.schedule import Sizes
@@ -51,8 +51,8 @@ from tracekit.trace.trace import Trace
 
 PIECE_ROWS, PIECE_BYTES = 1 << 19, 1 << 25
 """The largest piece of a table, and of a text. Larger ones are no faster."""
-PIECES_IN_MEMORY, TEXT_FACTOR = 8, 25
-"""A task must have room for the analysis of this many pieces, and for this many times the text of one."""
+PIECES_IN_MEMORY = 8
+"""A task must have room for the analysis of this many pieces."""
 
 Task = tuple[Callable[..., Any], tuple[Any, ...]]
 Key = tuple[str, tuple[str, ...]]
@@ -271,12 +271,7 @@ def _check_files(files: Files, settings: Settings, inferred: Sequence[str]) -> R
 
 
 def _refuse_moved_times(sample: Trace, logs: Sequence[Log]) -> None:
-    """Joining may move a log whose times lack a date to another day, and its pieces would not follow."""
-    joined = sample.get("time_ns")
-    if len(logs) < 2 or joined is None:
-        return
-    own = [time.values[time.present] for log in logs if (time := log.sample.get("time_ns")) is not None]
-    if not np.array_equal(joined.values[joined.present], np.concatenate(own)):
+    if has_moved_times(sample, [log.sample for log in logs]):
         error = too_large(sample.path or "the run", "logs whose times lack a date or a zone, and that must be aligned")
         error.help = "give `date` and `zone` in their mapping, so that they can be read in pieces"
         raise error

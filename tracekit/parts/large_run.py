@@ -159,3 +159,13 @@ class Numbering:
         self.total = Census(tuple(self.events), events, low, high, checksum, self.in_order, 0, {})
         self.is_known = is_counted or self.in_order
         self.positions = positions if self.in_order and not is_counted else []
+
+
+def has_moved_times(joined: Trace, samples: Sequence[Trace]) -> bool:
+    """Joining may move a log whose times lack a date to another day. The log's other rows would not follow."""
+
+    def times(traces: Sequence[Trace]) -> Int64:
+        own = [time.values[time.present] for trace in traces if (time := trace.get("time_ns")) is not None]
+        return np.unique(np.concatenate([np.empty(0, np.int64), *own]))
+
+    return len(samples) > 1 and not np.array_equal(times([joined]), times(samples))

@@ -16,6 +16,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why, code_of, has_code
 from tracekit.base.words import size
 from tracekit.consistency import ladder
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.parts.cut import LATER, ByColumn, Cut, InTime
 from tracekit.parts.cuts import WHOLE, cuts_of
@@ -38,7 +39,6 @@ MAX_OPTIONAL_ROWS = 1 << 22
 """A larger part is not loaded for optional checks alone."""
 BUCKETS_PER_PART = 3
 """Buckets differ in size, so there are several for each part."""
-LINEARIZABLE = "consistency.linearizable"
 INTERRUPTED = Statement(Why.INTERRUPTED, "interrupted")
 
 

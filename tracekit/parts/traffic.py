@@ -22,6 +22,7 @@ from tracekit.parts.dealing import load_part
 from tracekit.parts.judging import Job
 from tracekit.parts.scratch import Block
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 
 NEW_IDS = Statement(Assumed.ORDER, "message ids: none is used again beyond the horizon (assumed)")
 REUSED_IDS = Statement(Why.OTHER_PART, "a message id is sent again in a later part of the run")
@@ -96,14 +97,20 @@ class Traffic:
         return Traffic(self.ids + other.ids, self.lost_send or other.lost_send, early)
 
 
+def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
+    """The receives whose send is missing although the run records such sends. Some clients record nothing."""
+    orphans, names, all_names = messages.orphans, rows.get("name"), sample.get("name")
+    if not len(orphans) or names is None or all_names is None or names.texts is None:
+        return orphans
+    sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
+    return orphans[isin(names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent])]
+
+
 def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
-    """A task: examines a part of `BY_ID`. Requests from clients that record nothing do not count as lost sends."""
-    part, sample = load_part(blocks, BY_ID, job), job.outline.sample
-    messages, names, all_names = Execution(part).messages, part.get("name"), sample.get("name")
-    orphans = messages.orphans
-    if names is not None and all_names is not None and names.texts is not None:
-        sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
-        orphans = orphans[isin(names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent])]
+    """A task: examines a part of `BY_ID`."""
+    part = load_part(blocks, BY_ID, job)
+    messages = Execution(part).messages
+    orphans = without_send(part, messages, job.outline.sample)
     lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
     why = (f"the send of what {part.event(row)} received is missing or not unique" for row in lost)
     ids = int(np.count_nonzero(_by_id(messages, messages.sends)))

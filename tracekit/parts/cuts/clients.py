@@ -14,6 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.consistency.history import history_of, transactional
+from tracekit.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows, pair_calls
 from tracekit.order.program import ProgramOrder
@@ -118,11 +119,11 @@ AGREED = (Assumed.MODEL, Assumed.INITIAL_VALUE, Assumed.REAL_TIME)
 CUTS = (
     ByColumn(
         "by key",
-        ("consistency.linearizable", "consistency.eventual", "consistency.durability", "consistency.bounded-staleness"),
+        (LINEARIZABLE, "consistency.eventual", "consistency.durability", "consistency.bounded-staleness"),
         calls_and_faults, history_columns, _has_keys, agree=AGREED, label=_label_by_key,
     ),
     InTime(
-        "in time", ("consistency.linearizable",), client_rows, history_columns, _has_registers, agree=AGREED,
+        "in time", (LINEARIZABLE,), client_rows, history_columns, _has_registers, agree=AGREED,
         carry=carry_registers, keeps_whole_run=True, count=_count,
     ),
     Cut(
