@@ -149,6 +149,22 @@ class TestWhatWasForgotten:
         run.message("n2", "n3", "request_vote_response", {"message_term": 3, "message_reject": False})
         assert verdicts(run.pairs()["one-vote-per-term"]) == (VIOLATED, UNKNOWN)
 
+    def test_two_votes_precede_the_log_of_their_voter(self):
+        run, vote = Cluster(), {"message_term": 2, "message_reject": False}
+        for number, candidate in enumerate(("n1", "n2")):
+            run(candidate, "request_vote_response", "receive", peer="n4", message=1000 + number, **vote)
+        run.many_terms("n2").many_terms("n2")
+        run("n4", "state", term=run.term, vote="n1")
+        pair = run.pairs()["one-vote-per-term"]
+        assert verdicts(pair) == (VIOLATED, VIOLATED)
+        assert pair.whole.violations[0].summary.startswith("n4 voted for n1 and n2 in term 2.")
+
+    def test_after_a_conflict_the_ends_of_logs_prove_nothing(self):
+        run = Cluster().replicate(20, "n2", "n3")
+        run("n3", "state", log=[(1, "other")], start=21)
+        pair = run.replicate(20, "n2").many_terms("n2").pairs()["leader-completeness"]
+        assert pair.merged.verdict is UNKNOWN and "logs conflict at entry 21" in " ".join(pair.merged.reasons)
+
     def test_a_dead_server_comes_back_and_votes_again(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n3", "crash")

@@ -13,12 +13,13 @@ from tracekit.checks.raft.members import Members
 from tracekit.checks.raft.picture import logs_at, votes_in
 from tracekit.checks.raft.snapshots import Snapshots, recorded_snapshots
 from tracekit.checks.raft.state import ServerStates
-from tracekit.checks.raft.votes import Votes, recorded_votes, unrecorded_own_votes
+from tracekit.checks.raft.votes import Votes, recorded_votes, unrecorded_own_votes, votes_in_responses
 from tracekit.results import Violation
 from tracekit.rules.answers import Answers
 from tracekit.rules.facts import Facts
 from tracekit.rules.past import Past
 from tracekit.rules.rule import Finding, every
+from tracekit.trace.schema import Kind
 
 
 class Raft(ServerStates):
@@ -38,6 +39,12 @@ class Raft(ServerStates):
     def votes(self) -> Votes:
         """Who voted for whom."""
         return recorded_votes(self)
+
+    @cached_property
+    def received_votes(self) -> Votes:
+        """The votes that only their candidates record. The voter may have no log, or one that begins later."""
+        received = votes_in_responses(self, Kind.RECEIVE).first("voter", "term", "candidate")
+        return received[~received.among(self.votes, "voter", "term", "candidate")]
 
     @cached_property
     def own_votes(self) -> tuple[Votes, Int64]:

@@ -81,10 +81,8 @@ def election_safety(raft: Raft) -> Finding:
 @raft_rule("raft.one-vote-per-term", "vote", VOTE, method="votes by voter and term")
 def one_vote_per_term(raft: Raft) -> Finding:
     """5.2: each server votes for at most one candidate in a given term. A candidate votes for itself."""
-    own, unclear = raft.own_votes
-    received = votes_in_responses(raft, Kind.RECEIVE)
-    received = received[~raft.shows(raft.first)[received.voter]].first("voter", "term", "candidate")
-    votes = raft.votes + own + received  # A voter without a log is known by the votes that others receive.
+    (own, unclear), received = raft.own_votes, raft.received_votes
+    votes = raft.votes + own + received
 
     def voted(at: int, voter: str, candidate: str, term: int) -> str:
         if at in own.at:

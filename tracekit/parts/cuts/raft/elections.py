@@ -64,8 +64,8 @@ def _hand_on_leaders(handover: Handover) -> None:
 
 def _hand_on_votes(handover: Handover) -> None:
     """A server that is cut off may run through any number of terms, so each one has its own last terms."""
-    raft, received = handover.raft, votes_in_responses(handover.raft, Kind.RECEIVE)
-    votes = raft.votes + received[~raft.shows(raft.first)[received.voter]].first("voter", "term", "candidate")
+    raft = handover.raft
+    votes = raft.votes + raft.received_votes
     changes = (handover.changes(raft.term) | handover.changes(raft.role) | handover.changes(raft.vote)) & (
         raft.term >= 0
     )
