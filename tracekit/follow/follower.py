@@ -21,6 +21,7 @@ from tracekit.follow.verdict import final_result, with_fewer_listed
 from tracekit.parts.estimate import TEXT_FACTOR
 from tracekit.parts.merging import identity
 from tracekit.results import Result, Verdict, Violation
+from tracekit.trace.memory import release_freed
 
 POLL_S = 0.1
 REST = 1
@@ -33,6 +34,8 @@ GRACE_S = 2.0
 """After a request to stop, logs that have more lines are read for this long."""
 SAVE_S, SAVE_REST = 1.0, 50
 """Two saves are this many seconds apart, unless something was printed, and this many times as long as one takes."""
+RELEASE_S = 3.0
+"""A follower that keeps up gives freed memory back this often. It would otherwise stay as large as its worst burst."""
 MAX_PRINTED = 100_000
 """The ids of this many printed violations are remembered."""
 
@@ -93,7 +96,7 @@ class Follower:
         self.checker, self.display, self.state, self.logs = checker, display, state, checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
         self._started, self._stopped = time.monotonic(), float("inf")
-        self._judge_due = self._may_save = self._save_due = 0.0
+        self._judge_due = self._release_due = self._may_save = self._save_due = 0.0
         self._is_saved = False
         self._told: set[str] = set()
         self._frozen_after: set[bool] = set()
@@ -157,6 +160,9 @@ class Follower:
             self._is_saved = False
             self._print(violations)
             self._collect_garbage(made_window)
+        if not is_behind and started >= self._release_due:
+            release_freed(even_if_kept=True)
+            self._release_due = started + RELEASE_S
         self._tell_limits()
         if not self._is_saved and time.monotonic() >= self._save_due:
             self._save()

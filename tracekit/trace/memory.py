@@ -123,11 +123,11 @@ def is_lack_of_memory(error: BaseException) -> bool:
     return isinstance(error, OSError | ImportError) and cause is not None and is_lack_of_memory(cause)
 
 
-def release_freed() -> None:
+def release_freed(*, even_if_kept: bool = False) -> None:
     """Gives freed memory back to the system. The allocator would keep it for threads that have ended."""
     import pyarrow as pa  # The command line imports this module before it needs Arrow.
 
-    if not _keeps_freed:
+    if even_if_kept or not _keeps_freed:
         pa.system_memory_pool().release_unused()
 
 
