@@ -76,6 +76,14 @@ def test_a_wrapped_history_beside_a_quiet_server():
     assert result["consistency.linearizable"].verdict is Verdict.VIOLATED
 
 
+@pytest.mark.parametrize(("space", "end"), [("\xa0 ", "\n"), (" ", "\r")], ids=["no-break spaces", "carriage returns"])
+def test_a_pasted_history(space, end):
+    calls = ["0 :invoke :write 3", "0 :ok :write 3", "1 :invoke :read nil", "1 :ok :read 4"]
+    text = "".join(f"INFO jepsen.util - {call}".replace(" ", space) + end for call in calls)
+    result, _ = follow({"pasted.log": Script([text.encode()])}, model="register:initial=nil")
+    assert result["consistency.linearizable"].verdict is Verdict.VIOLATED
+
+
 @pytest.mark.parametrize(("term", "verdict"), [(2, Verdict.VIOLATED), (3, Verdict.UNKNOWN)])
 def test_a_run_that_outgrows_its_memory_cannot_pass(term, verdict):
     draw = random.Random(1)

@@ -79,6 +79,11 @@ def test_values_are_numbers_where_all_of_them_are(tmp_path: Path) -> None:
     assert [value.at(row) for row in range(3)] == [3, None, 3]
 
 
+@pytest.mark.parametrize("end", [b"\r\n", b"\r"])
+def test_other_line_ends(tmp_path: Path, end: bytes) -> None:
+    assert read(tmp_path, SAMPLE.replace(b"\n", end)).columns["line"].values.tolist() == [1, 3, 4, 5, 6, 8]
+
+
 def test_another_file_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "other.log"
     path.write_text("hello\nworld\n")

@@ -304,6 +304,7 @@ def test_errors_name_the_line_in_the_log() -> None:
         (b"nothing known\n" * 30, ErrorKind.UNKNOWN_FORMAT),
         ("process,kind\nn1,send\n".encode("utf-16"), ErrorKind.NOT_IN_PIECES),
         (b"{:type :invoke, :f :read, :value nil}\n{:type :ok, :f :read, :value 1}\n", ErrorKind.NOT_IN_PIECES),
+        (b"{:process 0, :type :invoke, :f :read, :value nil}\r" * 3, ErrorKind.NOT_IN_PIECES),
         (b'node-1  | {"process":"n1","kind":"internal"}\n' * 3, ErrorKind.NOT_IN_PIECES),
     ],
 )

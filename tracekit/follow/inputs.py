@@ -140,7 +140,10 @@ class Input:
         is_file = isinstance(self.source, Tail) and self.path.is_file()
         if known := recognise(self.path, head_of(self.path)) if is_file else None:
             return known.name
-        error.help = f"{error.help}. For a server that has not logged an election yet, name its format with --from"
+        error.help = (
+            "name a mapping with --from, or let --from infer draft one from the first lines. "
+            "For a server that has not logged an election yet, name its format (tracekit list formats)"
+        )
         raise error
 
     def _start_rereading(self) -> bool:

@@ -26,7 +26,16 @@ from tracekit.formats.accounting import Ledger
 from tracekit.formats.expressions import Expression, compile_expression
 from tracekit.formats.format import Format
 from tracekit.formats.matches import Matches, find_marked, skip_unmatched_lines, texts_at
-from tracekit.formats.text import Clues, Rejects, constant, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Clues,
+    Rejects,
+    constant,
+    first_line,
+    offsets_of,
+    read_bytes,
+    with_line_feeds,
+    wrong_format,
+)
 from tracekit.formats.vector_clocks import Clocks, order_by_clocks, read_clocks
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
@@ -69,7 +78,7 @@ Stretch = tuple[int, int, str, Matches]
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the first line is an expression with the three groups, or a built-in expression finds an event."""
-    text = head.decode("utf-8", "replace").encode().replace(b"\r\n", b"\n")
+    text = with_line_feeds(head.decode("utf-8", "replace").encode())
     if _HEADER.match(text):
         return all(re.search(rb"\(\?P?<%s>" % group.encode(), text.split(b"\n", 1)[0]) for group in GROUPS)
     return _best_expression(text)[1] > 0
@@ -85,8 +94,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if the expression finds no event, TK203 if it cannot be used.
     """
-    data = read_bytes(path)
-    data = data.replace(b"\r\n", b"\n") if b"\r" in data else data  # finding one byte is ten times faster than two
+    data = with_line_feeds(read_bytes(path))
     allowed = SEARCH_LIMIT_S + len(data) / MIN_BYTES_PER_S
     try:
         expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)

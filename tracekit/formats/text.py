@@ -181,13 +181,19 @@ def all_lines(data: bytes) -> pa.LargeBinaryArray:
     return slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
 
 
+def with_line_feeds(data: bytes) -> bytes:
+    """Makes lines end in LF. CR alone ends a line only if the text has no LF."""
+    if b"\r" not in data:  # Finding one byte is ten times faster than finding two.
+        return data
+    return data.replace(b"\r\n", b"\n") if b"\n" in data else data.replace(b"\r", b"\n")
+
+
 def split_lines(data: bytes, *, keep_ends: bool = False) -> tuple[Int64, pa.Array]:
     """Returns the numbers and the contents of the non-empty lines. Lines may end in LF, CRLF or CR. O(bytes).
 
     keep_ends: leave the line feeds in place, which usually avoids copying the text.
     """
-    if b"\r" in data:
-        data = data.replace(b"\r\n", b"\n") if b"\n" in data else data.replace(b"\r", b"\n")
+    data = with_line_feeds(data)
     feeds = offsets_of(b"\n", data)
     starts, ends = np.append(0, feeds + 1), np.append(feeds, len(data))
     filled = np.flatnonzero(ends > starts)
@@ -238,7 +244,7 @@ def first_line(data: bytes) -> str:
 
 def is_binary(data: bytes) -> bool:
     """Whether more than a tenth of the first non-blank line is unprintable."""
-    line = _first_filled_line(data).replace("\t", " ")
+    line = _first_filled_line(data).replace("\t", " ").replace("\xa0", " ")
     return sum(not c.isprintable() or c == "\ufffd" for c in line) * 10 > len(line)
 
 

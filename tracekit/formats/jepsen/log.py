@@ -21,7 +21,16 @@ from tracekit.formats.jepsen.scan import canonical_edn, with_plain_spaces
 from tracekit.formats.jepsen.store import with_test
 from tracekit.formats.json_columns import BYTES_PER_STEP, Source
 from tracekit.formats.matches import find_all, texts_at
-from tracekit.formats.text import Clues, coded, constant, first_line, offsets_of, read_bytes, wrong_format
+from tracekit.formats.text import (
+    Clues,
+    coded,
+    constant,
+    first_line,
+    offsets_of,
+    read_bytes,
+    with_line_feeds,
+    wrong_format,
+)
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
@@ -63,7 +72,7 @@ def can_read(path: Path, head: bytes) -> bool:
     head = with_plain_spaces(head)
     if b"jepsen.c" in head and SETUP.search(head):
         return True
-    return bool(_KIND.search(head)) and LINE.search(head.replace(b"\r\n", b"\n")) is not None
+    return bool(_KIND.search(head)) and LINE.search(with_line_feeds(head)) is not None
 
 
 def read(path: Path) -> list[Trace]:
@@ -80,7 +89,7 @@ def read(path: Path) -> list[Trace]:
 
 def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
     """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
-    data = with_plain_spaces(read_bytes(path)).replace(b"\r\n", b"\n")
+    data = with_line_feeds(with_plain_spaces(read_bytes(path)))
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans) and SETUP.search(data):
         raise TracekitError(
