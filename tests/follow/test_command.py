@@ -243,6 +243,7 @@ def test_a_log_without_events_ends_too(capsys):
         (["--follow", LOG, "--state", LOG], "would overwrite what is read"),
         (["--follow", "-", "--state", "state"], "cannot be resumed"),
         (["--follow", "."], "a folder cannot be followed"),
+        (["--follow", LOG, "n1.jsonl.1"], "looks like an older file of n1.jsonl"),
         (["--follow", "*.log"], "no file matches"),
         (["--follow", ROOT / "sample_traces/raft-figure8.parquet"], "Parquet cannot be read while it grows"),
         ([LOG, "--state", "state"], "add --follow"),

@@ -9,7 +9,7 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -30,6 +30,7 @@ from tracekit.follow.sources import Feed, Tail
 from tracekit.follow.state import StateFile, default_path, describe_task
 from tracekit.inputs.config import Config
 from tracekit.inputs.containers import is_pipe
+from tracekit.inputs.rotation import has_live_file, named_alike
 from tracekit.parts.analyst import HORIZON, Resources
 from tracekit.parts.estimate import TEXT_FACTOR
 from tracekit.report.terminal import render_violation
@@ -67,7 +68,16 @@ def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[st
             if os.path.isdir(name):  # noqa: PTH112 (it never raises)
                 raise refuse(name, "a folder cannot be followed", f"name its logs: {Path(name, '*.jsonl')}")
             names.setdefault(os.path.realpath(name), name)
+    _refuse_rotated(names.values())
     return list(names.values())
+
+
+def _refuse_rotated(names: Iterable[str]) -> None:
+    """The next rotation would move the lines of one followed file into another, so they would be read twice."""
+    for log in filter(has_live_file, named_alike({name: Path(name) for name in names})):
+        *older, live = log.files
+        advice = f"name only {live}; its next rotations are followed. Without --follow, all its files are read"
+        raise refuse(older[0], f"this looks like an older file of {live}", advice)
 
 
 @dataclass
