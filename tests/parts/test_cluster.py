@@ -16,6 +16,7 @@ from distributed import Client, LocalCluster
 from benchmarks.recordings import record
 from tests.parts.forcing import analyze, force_parts
 from tests.parts.test_files import findings
+from tracekit.errors import TracekitError
 from tracekit.parts import cluster as engine
 from tracekit.trace import storage
 
@@ -103,8 +104,8 @@ def local(history, capsys):
 
 
 def test_a_local_cluster_gives_the_local_result(history, local, capsys):
-    code, (run,), errors = analyze(capsys, history, "--engine", "dask:2")
-    assert (code, findings(run), errors) == (1, local, "") and run["cuts"][0]["parts"] >= 4
+    code, runs, errors = analyze(capsys, history, "--engine", "dask:2")
+    assert (code, errors) == (1, "") and list(map(findings, runs)) == [local] and runs[0]["cuts"][0]["parts"] >= 4
 
 
 def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, local, monkeypatch, capsys):
@@ -129,6 +130,26 @@ def test_a_worker_that_is_killed_in_each_round_costs_only_time(cluster, s3, loca
     code, (run,), errors = analyze(capsys, "s3://bucket/run/", *on(cluster), "--scratch", "s3://bucket/tmp")
     assert (code, findings(run)) == (1, local), errors
     assert len(killed) >= 4 and all(marker.exists() for marker in killed) and not scratch_files(s3)
+
+
+def test_a_result_may_take_long_to_arrive(cluster):
+    class Slow:
+        def __reduce__(self):
+            time.sleep(1.5)
+            return str, ("arrived",)
+
+    assert list(engine.Cluster(cluster, "", 2, 1 << 30).starmap(Slow, [()])) == ["arrived"]
+
+
+def test_a_cluster_that_has_lost_its_workers_is_an_error(monkeypatch):
+    monkeypatch.setattr(engine, "WORKERS_S", 0.5)
+    with (
+        engine._local(0) as empty,
+        Client(empty, set_as_default=False) as client,
+        pytest.raises(TracekitError) as error,
+    ):
+        list(engine.Cluster(client, "", 1, 1 << 30).starmap(int, [()]))
+    assert error.value.code == "TK116" and "no worker" in error.value.found
 
 
 def test_no_rows_pass_through_the_client(cluster, history, local, monkeypatch, capsys):

@@ -51,6 +51,12 @@ class Task(Generic[R]):
         except BaseException as error:
             self._error = error
 
+    def wait(self, seconds: float) -> bool:
+        """Waits at most this long, and returns whether the call has ended."""
+        if self._thread.is_alive():
+            self._thread.join(seconds)
+        return not self._thread.is_alive()
+
     def result(self, processor_s: float = inf) -> R:
         """Returns what the call returns, or raises what it raises.
 

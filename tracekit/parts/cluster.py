@@ -10,11 +10,12 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import CancelledError
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from itertools import islice
 from typing import Any, TypeVar
 
 from tracekit.base.immutable import immutable
+from tracekit.base.threads import Task
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.trace.memory import BASE, MINIMUM, keep_freed, set_limit
@@ -64,16 +65,15 @@ class Cluster:
 
     def _wait(self, future: Any) -> Any:
         """Dask would wait for ever if all workers are gone."""
-        staffed = time.monotonic()
-        while True:
-            with suppress(TimeoutError):
-                return future.result(timeout=1)
+        staffed, fetching = time.monotonic(), Task(future.result)  # Dask's own timeout would cancel the transfer.
+        while not fetching.wait(1):
             if self.client.status != "running":
                 raise OSError("the connection to the scheduler was lost")
             if self.client.nthreads():
                 staffed = time.monotonic()
             elif time.monotonic() - staffed > WORKERS_S:
                 raise OSError(f"it has had no worker for {WORKERS_S:g} s")
+        return fetching.result()
 
 
 def _runner() -> Callable[[bytes], tuple[str, bool, Any]]:
