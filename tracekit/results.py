@@ -6,7 +6,7 @@ The JSON form is a contract, ``tracekit.result/1``; its schema ships as ``tracek
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
@@ -47,11 +47,12 @@ EXIT_CODES: Mapping[Verdict, int] = {
 
 @immutable_value
 class WitnessEvent:
-    """One event of a witness: its name, its place in the source file, and what it did, in a few words."""
+    """One event of a witness: its name, what it did in a few words, its ``file:line``, and that line as logged."""
 
     event: str
     text: str
     source: str | None = None
+    logged: str | None = field(default=None, compare=False)
 
 
 @immutable_value
@@ -74,7 +75,7 @@ class Step:
 
     Attributes
     ----------
-    event, text, source: see `WitnessEvent`.
+    event, text, source, logged: see `WitnessEvent`.
     after: the number of the earlier step that it follows from, counted from 1, or None.
     tie: how it follows from that step: ``message 27 from n3``. Empty if it is simply the next event of its process.
     message: see `Edge`.
@@ -88,6 +89,26 @@ class Step:
     tie: str = ""
     message: tuple[str, str] | None = None
     rival: bool = False
+    logged: str | None = field(default=None, compare=False)
+
+
+@immutable_value
+class Cause:
+    """What the servers did that led to a violation in the clients' history. It states only what was recorded.
+
+    Attributes
+    ----------
+    code: a stable name for the sort of cause, such as ``late-write``.
+    summary: one or two sentences: ``replica-2 served the read 14 ms before the write reached it.``
+    server: the process that gave the response.
+    events, edges: the witness again, with the events of the servers and any faults among its own.
+    """
+
+    code: str
+    summary: str
+    server: str
+    events: tuple[WitnessEvent, ...]
+    edges: tuple[Edge, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -107,6 +128,8 @@ class Violation:
     check: the check that found it. `Result.violations` fills this in.
     rivals: events that conflict with the last one and are equally suspect, such as the other of two leaders.
     unless: a sentence that names the single missing line or clock difference that would explain it, if one would.
+    cause: what the servers did, if the recording shows it.
+    broken_assumption: a sentence that names what the protocol needs for this rule and the run did not give it.
     """
 
     anomaly: str
@@ -119,27 +142,43 @@ class Violation:
     check: str = ""
     rivals: tuple[str, ...] = ()
     unless: str = field(default="", kw_only=True)
+    cause: Cause | None = field(default=None, kw_only=True, compare=False)
+    broken_assumption: str = field(default="", kw_only=True)
 
     @property
     def steps(self) -> tuple[Step, ...]:
-        """The story: each event with its link to an earlier one. The last step breaks the rule."""
-        numbers = {event.event: number for number, event in enumerate(self.events, 1)}
-        return tuple(self._step(number, event, numbers) for number, event in enumerate(self.events, 1))
+        """The witness: each event with its link to an earlier one. The last step breaks the rule."""
+        return steps_of(self.events, self.edges, self.rivals)
+
+    @property
+    def story(self) -> tuple[Step, ...]:
+        """The steps together with those of the cause. The one that breaks the rule, `culprit`, need not be the last."""
+        return steps_of(self.cause.events, self.cause.edges, self.rivals) if self.cause else self.steps
+
+    @property
+    def culprit(self) -> str | None:
+        """The name of the event that breaks the rule."""
+        return self.events[-1].event if self.events else None
 
     @property
     def argument(self) -> tuple[str, ...]:
         """The reasons of edges that are whole sentences. They are shown below the steps."""
         return tuple(edge.reason for edge in self.edges if code_of(edge.reason) is Link.ARGUMENT)
 
-    def _step(self, number: int, event: WitnessEvent, numbers: Mapping[str, int]) -> Step:
-        into = [edge for edge in self.edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
-        above = self.events[number - 2].event if number > 1 else ""
-        edge = next((edge for edge in into if edge.start == above), into[0] if into else None)
-        rival = event.event in self.rivals
-        if edge is None:
-            return Step(event.event, event.text, event.source, rival=rival)
-        tie = _tie(edge, edge.start == above)
-        return Step(event.event, event.text, event.source, numbers.get(edge.start), tie, edge.message, rival)
+
+def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Collection[str] = ()) -> tuple[Step, ...]:
+    """Links each event to an earlier one, preferably the one directly above it."""
+    numbers = {event.event: number for number, event in enumerate(events, 1)}
+    steps, above = [], ""
+    for event in events:
+        step = Step(event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged)
+        into = [edge for edge in edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
+        if edge := next((edge for edge in into if edge.start == above), into[0] if into else None):
+            tie = _tie(edge, edge.start == above)
+            step = replace(step, after=numbers.get(edge.start), tie=tie, message=edge.message)
+        steps.append(step)
+        above = event.event
+    return tuple(steps)
 
 
 def _tie(edge: Edge, adjacent: bool) -> str:
@@ -174,6 +213,9 @@ class CheckResult:
     remark: the measurements as one line.
     rests_on: what the verdict assumes, one phrase each: ``model: kv (declared)``.
     broken_assumptions: the protocol's assumptions that this run breaks. They never replace the verdict.
+    common_cause: what the causes of its violations share: ``All 6 stale reads were served by replica-2.``
+    position: among the violated checks of the run, the place of its first violation in causal order, from 0.
+    consequence_of: the check whose violation led to this one's first, if the recording shows that.
     """
 
     examined: Mapping[str, int] = field(default_factory=dict)
@@ -193,6 +235,9 @@ class CheckResult:
     required: bool = False
     implied_by: str | None = None
     seconds: float = 0.0
+    common_cause: str = field(default="", kw_only=True, compare=False)
+    position: int = field(default=0, kw_only=True, compare=False)
+    consequence_of: str | None = field(default=None, kw_only=True, compare=False)
 
     @property
     def verdict(self) -> Verdict:
@@ -226,6 +271,8 @@ class CheckResult:
             "certificate": self.certificate,
             "facts": dict(self.facts),
             "remark": self.remark,
+            "common_cause": self.common_cause,
+            "consequence_of": self.consequence_of,
             "violations_total": self.violations_total or len(self.violations),
             "violations": [violation_json(v) for v in self.violations],
         }
@@ -243,17 +290,43 @@ def violation_json(violation: Violation) -> dict[str, Any]:
         "damage": violation.damage,
         "unless": violation.unless,
         "facts": dict(violation.facts),
-        "events": [{"event": e.event, "source": e.source, "text": e.text} for e in violation.events],
+        "events": _events_json(violation.events),
         "rivals": list(violation.rivals),
-        "edges": [
-            {"from": e.start, "to": e.end, "reason": e.reason, "code": str(code_of(e.reason))} for e in violation.edges
-        ],
-        "steps": [
-            {"event": s.event, "text": s.text, "after": s.after, "tie": s.tie, "message": s.message and list(s.message)}
-            for s in violation.steps
-        ],
+        "edges": _edges_json(violation.edges),
+        "steps": _steps_json(violation.steps),
         "moment": None if violation.moment is None else dict(violation.moment),
+        "broken_assumption": violation.broken_assumption,
+        "cause": _cause_json(violation.cause, violation.story) if violation.cause else None,
     }
+
+
+def _cause_json(cause: Cause, story: Sequence[Step]) -> dict[str, Any]:
+    return {
+        "code": cause.code,
+        "summary": cause.summary,
+        "server": cause.server,
+        "events": _events_json(cause.events),
+        "edges": _edges_json(cause.edges),
+        "steps": _steps_json(story),
+    }
+
+
+def _events_json(events: Sequence[WitnessEvent]) -> list[dict[str, Any]]:
+    return [
+        {"event": e.event, "source": e.source, "text": e.text, **({"logged": e.logged} if e.logged else {})}
+        for e in events
+    ]
+
+
+def _edges_json(edges: Sequence[Edge]) -> list[dict[str, Any]]:
+    return [{"from": e.start, "to": e.end, "reason": e.reason, "code": str(code_of(e.reason))} for e in edges]
+
+
+def _steps_json(steps: Sequence[Step]) -> list[dict[str, Any]]:
+    return [
+        {"event": s.event, "text": s.text, "after": s.after, "tie": s.tie, "message": s.message and list(s.message)}
+        for s in steps
+    ]
 
 
 @immutable_value
