@@ -213,6 +213,7 @@ class CheckResult:
     remark: the measurements as one line.
     rests_on: what the verdict assumes, one phrase each: ``model: kv (declared)``.
     broken_assumptions: the protocol's assumptions that this run breaks. They never replace the verdict.
+    remarkable: whether the remark is worth showing to somebody who did not ask for it.
     common_cause: what the causes of its violations share: ``All 6 stale reads were served by replica-2.``
     position: among the violated checks of the run, the place of its first violation in causal order, from 0.
     consequence_of: the check whose violation led to this one's first, if the recording shows that.
@@ -235,6 +236,7 @@ class CheckResult:
     required: bool = False
     implied_by: str | None = None
     seconds: float = 0.0
+    remarkable: bool = field(default=False, kw_only=True, compare=False)
     common_cause: str = field(default="", kw_only=True, compare=False)
     position: int = field(default=0, kw_only=True, compare=False)
     consequence_of: str | None = field(default=None, kw_only=True, compare=False)

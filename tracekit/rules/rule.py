@@ -65,7 +65,7 @@ class Finding:
     unit: what one case is called, if that differs from the rule's usual unit.
     by_unit: how many cases of each sort were examined, if there are several sorts.
     uncompared: why nothing was compared, if other parts of the run have other processes.
-    rests_on, method, facts, remark, certificate, broken_assumptions, suspected: see `CheckResult`.
+    rests_on, method, facts, remark, remarkable, certificate, broken_assumptions, suspected: see `CheckResult`.
     """
 
     examined: int
@@ -86,6 +86,7 @@ class Finding:
     broken_assumptions: tuple[Statement, ...] = ()
     suspected: tuple[Violation, ...] = ()
     uncompared: Statement | None = None
+    remarkable: bool = False
 
 
 def every(
@@ -235,7 +236,8 @@ def rule(
             family = execution.derive(view)
             finding = function(family)
             if declared is not None and not declared(execution):
-                return CheckResult(applicable=False, facts=finding.facts, remark=finding.remark)
+                remark, remarkable = finding.remark, finding.remarkable
+                return CheckResult(applicable=False, facts=finding.facts, remark=remark, remarkable=remarkable)
             explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
             return _result(family, finding, explained, finding.unit or unit, needs, method)
 
@@ -293,6 +295,7 @@ def _result(
         method=finding.method or method,
         facts=finding.facts,
         remark=finding.remark,
+        remarkable=finding.remarkable,
         certificate=finding.certificate,
         rests_on=finding.rests_on,
         broken_assumptions=finding.broken_assumptions,
