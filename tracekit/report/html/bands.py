@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Rows, order_by
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
+from tracekit.order.episodes import FAULTS, episodes
 from tracekit.report.html.axis import Numbering, last_recorded
 from tracekit.report.html.packing import numbers, plain
 from tracekit.trace.schema import Kind
@@ -19,7 +20,6 @@ if TYPE_CHECKING:
     from tracekit.report.html.columns import Columns
 
 MAX_FAULTS = 5_000
-FAULTS = (Kind.FAULT, Kind.CRASH, Kind.RESTART)
 
 
 @immutable
@@ -89,60 +89,19 @@ def fault_rows(execution: Execution) -> Rows:
 
 
 def faults(columns: Columns) -> dict[str, Any]:
-    """The faults, each with the numbers of the events at which it started and ended.
-
-    A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts a state that a
-    later
-    event ends (``partition`` and ``heal``, ``slow`` and ``slow-end``, ``start-x`` and ``stop-x``). ``end`` is None if
-    the
-    fault never ended.
-    """
-    trace = columns.trace
-    name, victim, groups = trace.get("name"), trace.get("fault.process"), trace.lists("fault.groups")
-    spans: list[dict[str, Any]] = []
-    pending: dict[tuple[str, str], dict[str, Any]] = {}
-    chosen = columns.number[columns.execution.derive(fault_rows)].tolist()
-    rows = {at: int(columns.rows[at]) for at in chosen}
-    fault_names = {str(name.at(row)) for row in rows.values() if name is not None and trace.kind[row] == Kind.FAULT}
-    ended = {state for begins, state in map(_parse_fault_name, fault_names) if begins is False}
-    for at, row in rows.items():
-        kind = Kind(trace.kind[row])
-        process = trace.processes[trace.process[row]]
-        what = kind.label
-        if kind is Kind.FAULT:
-            what = str(name.at(row) or what) if name is not None else what
-            process = str(victim.at(row) or "") if victim is not None else ""
-            begins, state = _parse_fault_name(what)
-            if begins is None and state in ended:
-                begins = True
-            if groups is not None and (sides := groups.at(row)):
-                what += f": {' | '.join(map(str, sides))}"
-        else:
-            begins, state = kind is Kind.CRASH, "crash"
-        earlier = pending.pop((process, state), None)
-        if earlier is not None:
-            earlier["end"] = at
-        if begins is False:
-            continue
-        span = {"what": what, "process": process, "start": at, "end": None if begins else at, "kind": kind.label}
-        spans.append(span)
-        if begins:
-            pending[process, state] = span
-    omitted = int(trace.is_kind(*FAULTS).sum()) - len(chosen)
-    for span in pending.values() if omitted else ():  # An omitted event may have ended it.
-        span["end"] = chosen[-1]
-    return {"spans": [{key: plain(v) for key, v in span.items()} for span in spans], "omitted": omitted}
-
-
-def _parse_fault_name(name: str) -> tuple[bool | None, str]:
-    """Whether the fault starts a state (True), ends one (False) or does neither (None), and which state."""
-    word = name.lower().rpartition(".")[2].replace("_", "-").lstrip(":")
-    if word == "heal" or (word.endswith("partition") and not word.startswith(("start", "stop", "begin", "end"))):
-        return word != "heal", "partition"
-    first, _, rest = word.partition("-")
-    if first in ("start", "begin", "stop", "end", "heal"):
-        return first in ("start", "begin"), rest
-    rest, _, last = word.rpartition("-")
-    if last in ("start", "begin", "stop", "end", "heal"):
-        return last in ("start", "begin"), rest
-    return None, word
+    """The faults, each with the numbers of the events that start and end it. ``end`` is None if none does."""
+    trace, number = columns.trace, columns.number
+    rows = columns.execution.derive(fault_rows).tolist()
+    omitted = int(trace.is_kind(*FAULTS).sum()) - len(rows)
+    unended = int(number[rows[-1]]) if omitted else None  # An omitted event may have ended it.
+    spans = [
+        {
+            "what": plain(episode.name + (f": {' | '.join(episode.groups)}" if episode.groups else "")),
+            "process": plain(episode.process),
+            "start": int(number[episode.start]),
+            "end": unended if episode.end is None else int(number[episode.end]),
+            "kind": Kind(trace.kind[episode.start]).label,
+        }
+        for episode in episodes(trace, rows)
+    ]
+    return {"spans": spans, "omitted": omitted}
