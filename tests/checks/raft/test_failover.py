@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.examples import found, recording
-from tracekit.checks.failover import MIN_OUTAGE_NS, OUTAGE_FACTOR, outages
+from tracekit.checks.leaders.failover import MIN_OUTAGE_NS, OUTAGE_FACTOR, outages
 from tracekit.execution import Execution
 
 CALL = st.tuples(st.integers(0, 5000), st.sampled_from([1, 1, 2, 900]), st.sampled_from(["ok", "ok", "fail", "info"]))

@@ -1,0 +1,110 @@
+"""Who led when: reigns, periods without a leader, and why elections failed."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import tracekit
+from tests.examples import recording
+from tracekit.analysis import analyze
+from tracekit.results import CheckResult, Verdict
+
+ROOT = Path(__file__).parents[2]
+NAME = "timing.leaders"
+ASKS = """
+n1 raft.become_candidate raft.term=2 raft.vote=n1 raft.last_index=4 raft.last_term=1
+n1 send raft.request_vote peer=n2 raft.message_term=2 raft.message_index=4 raft.message_log_term=1
+n1 send raft.request_vote peer=n3 raft.message_term=2 raft.message_index=4 raft.message_log_term=1
+"""
+RECEIVES = "receive raft.request_vote peer=n1 raft.message_term=2 raft.message_index=4 raft.message_log_term=1"
+REFUSED = "n1 receive raft.request_vote_response peer=n2 raft.message_term=2 raft.message_reject=true\n"
+AGAIN = "n1 raft.become_candidate raft.term=3 raft.vote=n1\n"
+LATER_VOTE = "n1 receive raft.request_vote_response peer=n2 raft.message_term=3 raft.message_reject=false\n"
+
+
+def measure(text: str) -> CheckResult:
+    return analyze(recording(text), check=NAME)[NAME]
+
+
+def reigns(facts: Mapping[str, Any]) -> list[tuple[str, int | None]]:
+    return [(entry["leader"], entry["term"]) for entry in facts["leaders"]]
+
+
+@pytest.mark.parametrize(
+    ("rest", "reason"),
+    [
+        (f"n2 {RECEIVES} raft.term=2 raft.last_index=5 raft.last_term=1\n{REFUSED}{AGAIN}", "stale log"),
+        (f"n2 {RECEIVES} raft.term=2 raft.vote=n3 raft.last_index=4 raft.last_term=1\n{REFUSED}{AGAIN}", "split vote"),
+        (AGAIN + LATER_VOTE, "unreachable peers"),
+        ("n1 crash\n", "candidate crashed"),
+        ("n1 raft.become_follower raft.term=3\n", "outbid"),
+        (AGAIN, None),  # No response is recorded at all, so their absence shows nothing.
+        (REFUSED + AGAIN, None),  # The voter's state is not recorded.
+    ],
+)
+def test_a_failed_election_has_only_its_recorded_reason(rest: str, reason: str | None) -> None:
+    result = measure(ASKS + rest)
+    assert [(e["term"], e["candidates"], e["reason"]) for e in result.facts["failed elections"]] == [
+        (2, ["n1"], reason)
+    ]
+    assert result.remarkable
+
+
+def test_losing_to_another_candidate_or_still_waiting_is_no_failed_election() -> None:
+    lost = measure(ASKS + "n2 raft.become_leader raft.term=2\nn1 raft.become_follower raft.term=2")
+    assert (lost.remark, lost.remarkable) == ("led by n2 (term 2)", False)
+    assert not measure(ASKS).facts
+
+
+def test_repeated_pre_votes_are_one_failed_election() -> None:
+    result = measure("n2 raft.become_leader raft.term=1\n" + "n1 raft.become_pre_candidate raft.term=1\n" * 3)
+    assert [(e["attempts"], e["pre-vote"]) for e in result.facts["failed elections"]] == [(2, True)]
+
+
+@pytest.mark.parametrize(
+    ("between", "remark"),
+    [
+        ("n1 crash time_ns=3000", "no leader for 7 µs"),
+        ("nemesis fault fault.kill fault.process=n1 time_ns=4000", "no leader for 6 µs"),
+        ("n2 raft.become_candidate raft.term=2 time_ns=9000", "no known leader for 1 µs"),
+        ("n1 raft.commit raft.commit=1 time_ns=12000", ""),
+    ],
+)
+def test_a_period_without_a_leader_begins_where_the_recording_shows(between: str, remark: str) -> None:
+    text = f"n1 raft.become_leader raft.term=1 time_ns=0\n{between}\nn2 raft.become_leader raft.term=2 time_ns=10000"
+    assert measure(text).remark == "; ".join(filter(None, ["led by n1 (term 1), then n2 (term 2)", remark]))
+
+
+def test_a_leader_without_a_log_is_known_from_its_followers() -> None:
+    assert reigns(measure("n1 raft.learn_leader raft.term=4 raft.leader=n3").facts) == [("n3", 4)]
+
+
+def test_each_group_has_its_own_leaders() -> None:
+    result = measure("n1 raft.become_leader raft.term=1 raft.group=a\nn2 raft.become_leader raft.term=1 raft.group=b")
+    assert [(e["group"], e["leader"]) for e in result.facts["leaders"]] == [("a", "n1"), ("b", "n2")]
+    assert not result.remarkable
+
+
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        ("tests/mappings/systems/patroni", [("pg1", None), ("pg2", None), ("pg3", None)]),
+        ("tests/mappings/systems/kubernetes", [("n1", None), ("n2", None)]),
+        ("tests/mappings/systems/zookeeper", [("zk3", 1), ("zk2", 2)]),
+        ("tests/mappings/systems/consul", [("127.0.0.1:18303", 2), ("127.0.0.1:18302", 5)]),
+        ("sample_traces/pbft-byzantine-primary.parquet", [("n1", 0), ("n2", 1)]),
+        ("sample_traces/multi-paxos-ignore-reports.parquet", [("n3", 5), ("n1", 6), ("n2", 10), ("n3", 14)]),
+    ],
+)
+def test_the_leaders_of_other_systems(path: str, expected: list[tuple[str, int | None]]) -> None:
+    result = tracekit.analyze(ROOT / path)[NAME]
+    assert reigns(result.facts) == expected
+    assert (result.verdict, result.remarkable) == (Verdict.NOT_APPLICABLE, True)
+
+
+def test_an_ordinary_lock_has_no_leader() -> None:
+    assert NAME not in analyze(recording("c1 lock.grant lock.name=orders"))

@@ -1,0 +1,1 @@
+"""Who led when, for any protocol with leaders. These checks only measure."""

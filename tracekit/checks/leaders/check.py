@@ -1,0 +1,157 @@
+"""`timing.leaders`: who led when, the periods without a leader, and the elections that failed."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.words import count, duration
+from tracekit.checks.leaders.elections import REASONS, failed_candidacies
+from tracekit.checks.leaders.reigns import ENDINGS, clock_of, reigns_of, times_of, vacancies_of
+from tracekit.checks.leaders.roles import Roles, has_leaders, roles_of
+from tracekit.execution import Execution, Options
+from tracekit.results import CheckResult
+from tracekit.rules.check import check
+
+MAX_ENTRIES = 1_000
+"""The most entries of each list in the facts. The totals count all of them."""
+MAX_NAMED = 4
+"""The remark names up to this many leaders."""
+LONG_VACANCY_NS = 1_000_000_000
+
+Entry = dict[str, Any]
+
+
+class Leadership:
+    """The reigns, vacancies and failed elections of one group."""
+
+    def __init__(self, roles: Roles) -> None:
+        self.roles, self.view = roles, roles.view
+        time = times_of(self.view)
+        self.reigns = reigns_of(roles, time)
+        failed = failed_candidacies(roles, self.reigns)
+        self.vacancies = vacancies_of(roles, self.reigns, failed.at, time)
+        self.lengths: Int64 = time[self.vacancies.until] - time[self.vacancies.at]
+        self.elections = failed[order_by(failed.reason)].per("election")
+        self.clock = self.view.trace.get(clock_of(self.view.trace) or "")
+
+    @property
+    def reasons(self) -> Int64:
+        """Why each election failed, as an index into `REASONS`."""
+        return self.elections.facts.reason[self.elections.bounds[:-1]]
+
+    def leaders(self) -> Iterator[Entry]:
+        """Each reign as JSON."""
+        reigns = self.reigns[:MAX_ENTRIES]
+        columns = (column.tolist() for column in reigns.columns.values())
+        for at, leader, term, until, ending in zip(*columns, strict=True):
+            own = {"leader": self.view.names[leader], "term": term if term >= 0 else None, "ended": ENDINGS[ending]}
+            yield own | self._period(at, until)
+
+    def without_leader(self) -> Iterator[Entry]:
+        """Each vacancy as JSON."""
+        for at, until, certain, ns in zip(*self.vacancies.columns.values(), self.lengths, strict=True):
+            yield {"duration, ns": int(ns), "certain": bool(certain)} | self._period(at, until)
+
+    def failed_elections(self) -> Iterator[Entry]:
+        """Each failed election as JSON."""
+        pre_votes = self.view.named("raft.become_pre_candidate")
+        for attempts in self.elections:
+            first, last = self._earliest_first(attempts.at)[0], self._earliest_first(attempts.until)[-1]
+            yield {
+                "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
+                "candidates": [self.view.names[code] for code in unique(attempts.candidate).tolist()],
+                "attempts": len(attempts),
+                "pre-vote": bool(pre_votes[attempts.at[0]]),
+                "reason": REASONS[attempts.reason[0]],
+            } | self._period(first, last)
+
+    def _earliest_first(self, at: Int64) -> list[int]:
+        return sorted(at.tolist(), key=lambda one: (self._time(one) or 0, self.view.rows[one]))
+
+    def _time(self, at: int) -> int | None:
+        time = None if self.clock is None else self.clock.at(int(self.view.rows[at]))
+        return time if isinstance(time, int) else None
+
+    def _period(self, at: int, until: int) -> Entry:
+        return {
+            "group": self.roles.group or None, "from": self.view.event(at), "to": self.view.event(until),
+            "from, ns": self._time(at), "to, ns": self._time(until),
+        }  # fmt: skip
+
+
+@check("timing.leaders", applies=has_leaders, measured=True, only_measures=lambda execution: True)
+def leaders(execution: Execution, options: Options) -> CheckResult:
+    """This check only measures and never fails."""
+    groups = [Leadership(roles) for roles in roles_of(execution) if len(roles.leads)]
+    groups = [group for group in groups if len(group.reigns) or len(group.elections)]
+    if not groups:
+        return CheckResult(applicable=False)
+    lengths = np.concatenate([group.lengths for group in groups])
+    reasons = Counter(REASONS[code] for group in groups for code in group.reasons.tolist())
+    facts = {
+        "term is called": groups[0].roles.word or None,
+        "clock": clock_of(execution.trace),
+        "leaders": _first(entry for group in groups for entry in group.leaders()),
+        "without leader": _first(entry for group in groups for entry in group.without_leader()),
+        "failed elections": _first(entry for group in groups for entry in group.failed_elections()),
+        "totals": {
+            "leaders": sum(len(group.reigns) for group in groups),
+            "without leader": len(lengths),
+            "without leader, ns": sum(lengths.tolist()),
+            "failed elections": reasons.total(),
+            "reasons": {reason: number for reason, number in reasons.most_common() if reason},
+        },
+    }
+    certain = all(group.vacancies.certain.all() for group in groups)
+    phrases = (_describe_leaders(groups), _describe_vacancies(lengths, certain), _describe_failures(reasons, groups[0]))
+    changed = any(len(group.reigns) > 1 for group in groups)
+    return CheckResult(
+        applicable=False, facts=facts, remark="; ".join(filter(None, phrases)),
+        remarkable=changed or bool(reasons) or bool((lengths >= LONG_VACANCY_NS).any()),
+    )  # fmt: skip
+
+
+def _first(entries: Iterator[Entry]) -> list[Entry]:
+    return list(islice(entries, MAX_ENTRIES))
+
+
+def _describe_leaders(groups: Sequence[Leadership]) -> str:
+    """``n1 led term 1, then n3 (term 4)``."""
+    total, word = sum(len(group.reigns) for group in groups), groups[0].roles.word
+    if not total:
+        return "no leader is recorded"
+    if names := {group.roles.group for group in groups} - {""} if len(groups) > 1 else set():
+        changes = sum(max(len(group.reigns) - 1, 0) for group in groups)
+        return f"{count(changes, 'change')} of leader in {count(len(names), 'group')}"
+    if total > MAX_NAMED:
+        last = next(group for group in reversed(groups) if len(group.reigns))
+        leader, term = last.view.names[last.reigns.leader[-1]], int(last.reigns.term[-1])
+        return f"{count(total, 'leader')} elected, most recently {leader}" + (f" ({word} {term})" if term >= 0 else "")
+    reigns = [
+        entry["leader"] + ("" if entry["term"] is None else f" ({word} {entry['term']})")
+        for group in groups
+        for entry in group.leaders()
+    ]
+    return f"led by {', then '.join(reigns)}"
+
+
+def _describe_vacancies(lengths: Int64, certain: bool) -> str:
+    if not len(lengths):
+        return ""
+    total = f"no {'leader' if certain else 'known leader'} for {duration(sum(lengths.tolist()))}"
+    return total if len(lengths) == 1 else f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
+
+
+def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:
+    unit = "view change" if group.roles.word == "view" else "election"
+    known = [(reason, number) for reason, number in reasons.most_common() if reason]
+    if not known:
+        return f"{count(reasons.total(), unit)} failed" if reasons else ""
+    why = known[0][0] if len(reasons) == 1 else ", ".join(f"{reason}: {number:,}" for reason, number in known)
+    return f"{count(reasons.total(), unit)} failed ({why})"

@@ -1,0 +1,137 @@
+"""The elections that produced no leader, and what the recording shows about why."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin
+from tracekit.base.immutable import immutable
+from tracekit.checks.leaders.reigns import Reigns, next_stop
+from tracekit.checks.leaders.roles import Roles
+from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.raft.votes import recorded_votes
+from tracekit.rules.facts import Facts
+from tracekit.rules.timeline import Timeline
+from tracekit.trace.schema import Kind
+
+REASONS = ("stale log", "split vote", "unreachable peers", "candidate crashed", "outbid", None)
+"""If the candidates of one election lost for different reasons, the first of these stands for it."""
+STALE_LOG, SPLIT_VOTE, UNREACHABLE, CRASHED, OUTBID, NOT_RECORDED = range(6)
+REQUESTS = ("raft.request_vote", "raft.pre_vote", "paxos.prepare")
+RESPONSES = ("raft.request_vote_response", "raft.pre_vote_response", "paxos.promise", "paxos.refusal")
+
+
+@immutable
+class Candidacies(Facts):
+    """Attempts to become the leader that failed. `at` is the event that began each.
+
+    Attributes
+    ----------
+    until: the event at which the candidate gave up.
+    election: equal for the candidates of one term, and for the repeated pre-votes of one process.
+    reason: an index into `REASONS`.
+    """
+
+    candidate: Int64
+    term: Int64
+    until: Int64
+    election: Int64
+    reason: Int64
+
+
+@immutable
+class _Contacts(Facts):
+    """Messages between a candidate and a peer. `candidacy` is a row of `Candidacies`."""
+
+    candidacy: Int64
+    peer: Int64
+
+
+@immutable
+class _Asked(Facts):
+    """Vote requests at the voter, or where they were sent."""
+
+    candidate: Int64
+    voter: Int64
+    term: Int64
+    is_pre_vote: Bool
+
+
+def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
+    """The candidacies for terms that no known process led, and the pre-votes that had to be repeated. O(n)."""
+    view, at = roles.view, np.flatnonzero(roles.stands)
+    stop = next_stop(roles.campaigns & ~roles.stands & ~view.first, at)
+    until = np.minimum(stop, len(view.rows) - 1)
+    ended = (stop < len(view.rows)) & ~view.first[until]
+    repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
+    term, tentative = roles.term[at], roles.tentative[at]
+    lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~isin(term, reigns.term[reigns.term >= 0]))
+    at, until, term, tentative = at[lost], until[lost], term[lost], tentative[lost]
+    alone = np.where(tentative | (term < 0), view.process[at], -1)
+    # Candidacies without a term cannot be matched with each other.
+    election = combine_codes(term, alone, np.where(term < 0, at, -1))
+    failed = Candidacies(at, view.process[at], term, until, election, np.full(len(at), NOT_RECORDED))
+    if len(failed):
+        failed.reason[:] = _reasons(roles, failed)
+    return failed
+
+
+def _reasons(roles: Roles, failed: Candidacies) -> Int64:
+    view = roles.view
+    asked, answered = _contacts(view, failed, REQUESTS, Kind.SEND), _contacts(view, failed, RESPONSES, Kind.RECEIVE)
+    refusal = _refusals(view, failed, asked) if isinstance(view, ServerStates) else np.full(len(asked), NOT_RECORDED)
+
+    def peers(chosen: Bool) -> Int64:
+        return np.bincount(asked.candidacy[chosen], minlength=len(failed))
+
+    silent = ~asked.among(answered, "candidacy", "peer") & (refusal == NOT_RECORDED)
+    records_responses = bool((view.named(*RESPONSES) & view.kind(Kind.RECEIVE)).any())
+    # The candidate has its own vote. A peer counts as unreachable only if the candidate waited for it in vain.
+    voters = 1 + peers(asked.peer >= 0)
+    unreachable = records_responses & roles.stands[failed.until] & (2 * peers(silent) >= voters)
+    split = peers(refusal == SPLIT_VOTE) > 0
+    if isinstance(view, ServerStates) and not len(asked):
+        votes = recorded_votes(view).per("term")
+        split = isin(failed.term, votes.where(votes.differ("candidate")).facts.term) & ~roles.tentative[failed.at]
+    crashed = view.kind(Kind.CRASH)[failed.until]
+    higher = np.maximum.reduce(
+        [view.numbers(name)[failed.until] for name in ("raft.term", "paxos.promised", "paxos.message_promised")]
+    )
+    outbid = ~(roles.stands | view.kind(Kind.RESTART))[failed.until] & (failed.term >= 0) & (higher > failed.term)
+    return np.select(
+        [unreachable, peers(refusal == STALE_LOG) > 0, split, crashed, outbid],
+        [UNREACHABLE, STALE_LOG, SPLIT_VOTE, CRASHED, OUTBID],
+        NOT_RECORDED,
+    )
+
+
+def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind: Kind) -> _Contacts:
+    """The first of these messages that each candidate exchanged with each peer during its candidacy."""
+    at = np.flatnonzero(view.named(*names) & view.kind(kind))
+    candidacy = np.searchsorted(failed.at, at, side="right") - 1
+    during = (candidacy >= 0) & (at <= failed.until[candidacy])
+    at, candidacy = at[during], candidacy[during]
+    contacts = _Contacts(at, candidacy, view.texts("peer", lambda name: view.codes.get(name, -1), at))
+    return contacts[(contacts.peer >= 0) & (contacts.peer != view.process[at])].first("candidacy", "peer")
+
+
+def _refusals(raft: ServerStates, failed: Candidacies, asked: _Contacts) -> Int64:
+    """For each request, why the voter's recorded state did not let it vote: `STALE_LOG`, `SPLIT_VOTE` or neither."""
+    term, is_pre_vote = raft.numbers("raft.message_term"), raft.named("raft.pre_vote")
+    at = np.flatnonzero(raft.named(*REQUESTS) & raft.kind(Kind.RECEIVE) & (term >= 0))
+    candidate = raft.texts("peer", lambda name: raft.codes.get(name, -1), at)
+    received = _Asked(at, candidate, raft.process[at], term[at], is_pre_vote[at])
+    received = received.first("candidate", "voter", "term", "is_pre_vote")
+    sent = _Asked(asked.at, failed.candidate[asked.candidacy], asked.peer, term[asked.at], is_pre_vote[asked.at])
+    request, receipt = sent.join(received, "candidate", "voter", "term", "is_pre_vote")
+    at, candidate = received.at[receipt], received.candidate[receipt]
+    own_term, own_index = (raft.numbers(f"raft.last_{what}") for what in ("term", "index"))
+    own_term, own_index = (raft.carry_forward(values, values >= 0)[at] for values in (own_term, own_index))
+    their_term, their_index = (raft.numbers(f"raft.message_{what}")[at] for what in ("log_term", "index"))
+    behind = (their_term < own_term) | ((their_term == own_term) & (their_index < own_index))
+    refused = (raft.vote[at] != candidate) | (raft.term[at] != term[at])
+    stale = refused & behind & (np.minimum(their_term, their_index) >= 0)
+    taken = refused & ~is_pre_vote[at] & (raft.term[at] == term[at]) & (raft.vote[at] >= 0)
+    reasons = np.full(len(asked), NOT_RECORDED)
+    reasons[request] = np.select([stale, taken], [STALE_LOG, SPLIT_VOTE], NOT_RECORDED)
+    return reasons

@@ -1,0 +1,129 @@
+"""The periods in which each leader led, and those between them."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.immutable import immutable
+from tracekit.checks.leaders.roles import Roles
+from tracekit.rules.facts import Facts
+from tracekit.rules.timeline import Timeline
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+ENDINGS = ("unknown", "crashed", "stepped down", "still leading")
+UNKNOWN, CRASHED, STEPPED_DOWN, STILL_LEADING = range(4)
+
+
+@immutable
+class Reigns(Facts):
+    """Periods in which a process acted as the leader. `at` is the first event that shows each.
+
+    Attributes
+    ----------
+    until: the event that ended it. If none is recorded, the last one that shows it.
+    ending: an index into `ENDINGS`.
+    """
+
+    leader: Int64
+    term: Int64
+    until: Int64
+    ending: Int64
+
+
+@immutable
+class Vacancies(Facts):
+    """Periods without a known leader, from the event `at` to the event `until`.
+
+    Attributes
+    ----------
+    certain: whether both ends are recorded, and no process without a log can have led in between.
+    """
+
+    until: Int64
+    certain: Bool
+
+
+def clock_of(trace: Trace) -> str | None:
+    """The column with the run's best clock."""
+    return next((name for name in ("true_time_ns", "time_ns") if name in trace), None)
+
+
+def times_of(view: Timeline) -> Int64:
+    """The time of each event by that clock; -1 where it is absent."""
+    return view.numbers(clock_of(view.trace) or "")
+
+
+def next_stop(goes_on: Bool, at: Int64) -> Int64:
+    """For each position, the next one that does not continue its state. That may be past its process's last event."""
+    stops = np.append(np.flatnonzero(~goes_on), len(goes_on))
+    following: Int64 = stops[np.searchsorted(stops, at, side="right")]
+    return following
+
+
+def reigns_of(roles: Roles, time: Int64) -> Reigns:
+    """All reigns in the order of their terms, or of their times if some have no term. O(n)."""
+    view, leads = roles.view, roles.leads
+    # The term of a reign may be recorded only after its start.
+    same_term = (view.before(roles.term) == roles.term) | (view.before(roles.term) < 0)
+    goes_on = leads & (view.before(leads) == 1) & same_term & ~view.kind(Kind.RESTART)
+    at = np.flatnonzero(leads & ~goes_on)
+    stop = next_stop(goes_on, at)
+    last, following = stop - 1, np.minimum(stop, len(leads) - 1)
+    log_ends = (stop == len(leads)) | view.first[following]
+    # These events show that the process has lost the lead, but not when.
+    noticed_late = view.kind(Kind.RESTART) | view.named("raft.restart", "raft.init", "zab.start", "lock.lack")
+    crashed = (view.kind(Kind.CRASH) | view.named("raft.crash"))[following]
+    ending = np.select([log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN)
+    reigns = Reigns(at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending)
+    if (named := roles.named) is not None:
+        reigns += Reigns(named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN))
+    by_term = bool((reigns.term >= 0).all())
+    order = order_by(reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
+    if len(order) and order[-1] < len(at) and log_ends[order[-1]]:
+        reigns.ending[order[-1]] = STILL_LEADING
+    return _with_kills(view, reigns[order], time)
+
+
+def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
+    """Ends a reign where a tester killed the leader, which its own log cannot show."""
+    kills = np.flatnonzero(view.named("fault.kill") & (time >= 0))
+    if not len(kills) or not len(reigns):
+        return reigns
+    victims = view.texts("fault.process", lambda name: view.codes.get(name, -1), kills)
+    successor = np.append(time[reigns.at[1:]], np.iinfo(np.int64).max)
+    is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
+    for kill, victim in sorted(zip(kills.tolist(), victims.tolist(), strict=True), key=lambda pair: -time[pair[0]]):
+        hit = is_open & (reigns.leader == victim) & (time[reigns.at] >= 0)
+        hit &= (time[reigns.at] <= time[kill]) & (time[kill] <= successor)
+        reigns.until[hit], reigns.ending[hit] = kill, CRASHED
+    return reigns
+
+
+def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Vacancies:
+    """The periods without a known leader, in order. O(n).
+
+    A leader may log nothing for hours. So if its end is not recorded, the period begins with the next election. The
+    periods before the first leader and after the last one count only if elections failed in them.
+
+    failed: the events at which the failed elections began.
+    """
+    stands = np.flatnonzero(roles.stands & (time >= 0))
+    stands, failed = stands[order_by(time[stands])], failed[time[failed] >= 0]
+    recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
+    begins, ends = reigns.until, np.append(reigns.at[1:], np.argmax(time))[: len(reigns)]
+    if len(stands):
+        election = stands[np.minimum(np.searchsorted(time[stands], time[begins], "right"), len(stands) - 1)]
+        is_between = (time[begins] < time[election]) & (time[election] <= time[ends])
+        begins = np.where(~recorded & is_between, election, begins)
+    consecutive = np.append(np.diff(reigns.term) == 1, False)[: len(reigns)] & (reigns.term >= 0)
+    between = Vacancies(begins, ends, recorded & (consecutive | roles.all_recorded))
+    is_last = np.arange(len(reigns)) == len(reigns) - 1
+    went_on = time[failed].max(initial=-1) >= time[reigns.until]
+    vacancies = between[(time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))]
+    if len(failed):
+        first = reigns.at[:1] if len(reigns) else np.argmax(time, keepdims=True)
+        start = failed[np.argmin(time[failed], keepdims=True)]
+        vacancies = Vacancies(start, first, np.array([roles.all_recorded])) + vacancies
+    return vacancies[time[vacancies.at] < time[vacancies.until]]

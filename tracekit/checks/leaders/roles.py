@@ -1,0 +1,160 @@
+"""Reads from the events of each protocol who leads and who campaigns, so that the rest need not know the protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import field
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.checks.raft.groups import groups_of
+from tracekit.checks.raft.hearsay import known_leaders
+from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
+from tracekit.checks.raft.view import Raft
+from tracekit.execution import Execution
+from tracekit.rules.timeline import Timeline
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+LEAD = ("raft.become_leader", "raft.become_candidate", "zab.lead", "paxos.lead", "pbft.pre_prepare", "lock.lead")
+"""The events that show that a run has leaders."""
+HOLDS_LEASE = ("lock.grant", "lock.keep", "lock.extend", "lock.acquire", "lock.renew")
+LOSES_LEASE = ("lock.release", "lock.expire", "lock.leave", "lock.lapse", "lock.lack")
+
+
+@immutable
+class Roles:
+    """The role of each process of one group after each event. All arrays are by position in `view`.
+
+    Attributes
+    ----------
+    word: what the protocol calls a term; empty if it numbers none.
+    term: the term that the process leads or campaigns for; -1 if unknown.
+    stands: the events at which a process starts an election.
+    campaigns: whether the process is still in the election that it last started.
+    tentative: whether that election is a pre-vote, or another one that need not take up its term.
+    named: the leaders that only other processes record.
+    all_recorded: whether every process that could lead has a log.
+    """
+
+    view: Timeline
+    word: str
+    term: Int64
+    leads: Bool
+    stands: Bool
+    campaigns: Bool
+    tentative: Bool
+    group: str = ""
+    named: Leaders | None = field(default=None, repr=False)
+    all_recorded: bool = False
+
+
+def has_leaders(execution: Execution) -> bool:
+    """Whether the run records leaders or elections."""
+    trace = execution.trace
+    has_roles = "raft.role" in trace or "raft.leader" in trace
+    return has_roles or not trace.names.isdisjoint(LEAD) or bool(_leases(trace))
+
+
+def roles_of(execution: Execution) -> Iterator[Roles]:
+    """The roles in each group of the run: a cluster, a Raft group or a lease."""
+    trace = execution.trace
+    if "raft.role" in trace or "raft.leader" in trace or not trace.names.isdisjoint(LEAD[:2]):
+        groups = [(group.raft, group.name) for group in execution.derive(groups_of)]
+        yield from (_raft(raft, name) for raft, name in groups or [(execution.derive(Raft), "")])
+    for event, read in (("zab.lead", _zab), ("paxos.lead", _paxos), ("pbft.pre_prepare", _pbft), ("lock.lead", _locks)):
+        if event in trace.names:
+            yield read(execution.derive(Timeline))
+    leases = _leases(trace)
+    for name in leases:
+        yield _lease(execution.derive(Timeline), name, name if len(leases) > 1 else "")
+
+
+def _raft(raft: ServerStates, group: str) -> Roles:
+    campaigns = isin(raft.role, (PRE_CANDIDATE, CANDIDATE))
+    changed = (raft.role != raft.before(raft.role)) | (raft.term != raft.before(raft.term))
+    # A pre-vote leaves the state as it is, so only the event's name shows that it is repeated.
+    stands = campaigns & ((changed & raft.states_role) | raft.named("raft.become_pre_candidate"))
+    known = known_leaders(raft)
+    named = known[raft.process[known.at] != known.process]
+    all_recorded = _is_complete(raft) and bool((raft.members < len(raft.trace.processes)).all())
+    return Roles(
+        raft, "term", raft.term, raft.role == LEADER, stands, campaigns, raft.role == PRE_CANDIDATE, group,
+        named[~named.among(raft.leaders, "term")].first("term"), all_recorded,
+    )  # fmt: skip
+
+
+def _zab(view: Timeline) -> Roles:
+    lead, look = view.named("zab.lead"), view.named("zab.look")
+    ends = view.named("zab.start", "zab.follow")
+    leads, campaigns = _between(view, lead, ends | look), _between(view, look, ends | lead)
+    epoch = np.where(leads, view.carry_forward(view.numbers("zab.epoch"), lead), -1)
+    return Roles(view, "epoch", epoch, leads, look, campaigns, campaigns, all_recorded=_is_complete(view))
+
+
+def _paxos(view: Timeline) -> Roles:
+    lead, start = view.named("paxos.lead"), view.named("paxos.start_ballot")
+    ballot = view.carry_forward(view.numbers("paxos.ballot"), lead | start)
+    outbid = np.maximum(view.numbers("paxos.promised"), view.numbers("paxos.message_promised"))
+    ends = (outbid > ballot) & (ballot >= 0)
+    leads, campaigns = _between(view, lead, ends | start), _between(view, start, ends | lead)
+    return Roles(view, "ballot", ballot, leads, start, campaigns, _never(view), all_recorded=_is_complete(view))
+
+
+def _pbft(view: Timeline) -> Roles:
+    """A primary shows itself by its proposals. Every replica that asks for a new view takes part in its election."""
+    number, own = view.numbers("pbft.view"), ~view.kind(Kind.RECEIVE)
+    proposes, asks = view.named("pbft.pre_prepare", "pbft.new_view") & own, view.named("pbft.view_change") & own
+    enters = view.named("pbft.enter_view")
+    current = view.running_max(np.where(proposes | asks | enters, number, -1))
+    rises = current != view.before(current)
+    # Backups pass on the primary's proposals, but only after they have received them.
+    proposed = np.flatnonzero(proposes & (number >= 0))
+    first = proposed[np.lexsort((view.execution.happens_before.lamport(view.rows[proposed]), number[proposed]))]
+    numbers, earliest = np.unique(number[first], return_index=True)
+    primary = np.append(view.process[first[earliest]], -1)[np.searchsorted(numbers, number)]
+    proposes &= (view.process == primary) & (number == current)
+    stands = asks & rises & view.honest[view.process]
+    leads, campaigns = _between(view, proposes, rises), _between(view, stands, rises | enters | proposes)
+    return Roles(view, "view", current, leads, stands, campaigns, _never(view), all_recorded=_is_complete(view))
+
+
+def _locks(view: Timeline) -> Roles:
+    """The servers of a replicated lock service."""
+    lead, never = view.named("lock.lead"), _never(view)
+    epoch = view.carry_forward(view.numbers("lock.epoch"), lead)
+    leads = _between(view, lead, view.numbers("lock.message_epoch") > epoch)
+    return Roles(view, "epoch", epoch, leads, never, never, never, all_recorded=_is_complete(view))
+
+
+def _lease(view: Timeline, name: str, group: str) -> Roles:
+    own = (view.texts("lock.name", lambda text: int(text == name)) == 1) & ~view.present("lock.holder")
+    leads, never = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE)), _never(view)
+    return Roles(view, "", np.full(len(leads), -1), leads, never, never, never, group, all_recorded=_is_complete(view))
+
+
+def _leases(trace: Trace) -> list[str]:
+    """The locks whose holder is a leader, as the name of the lock or of the system says."""
+    names = trace.get("lock.name")
+    if names is None or names.texts is None:
+        return []
+    elects = "leader" in (trace.run.system or "").lower()
+    return [name for name in names.texts.to_pylist() if elects or "leader" in name.lower()]
+
+
+def _between(view: Timeline, begins: Bool, ends: Bool) -> Bool:
+    """Whether a state holds after each event. A crash or a restart ends it too."""
+    inside: Bool = view.carry_forward(begins.astype(np.int8), begins | ends | view.kind(Kind.CRASH, Kind.RESTART)) == 1
+    return inside
+
+
+def _never(view: Timeline) -> Bool:
+    return np.zeros(len(view.rows), np.bool_)
+
+
+def _is_complete(view: Timeline) -> bool:
+    """Whether the run says how many servers it has, and the whole log of each is there."""
+    n = view.trace.run.n
+    return n is not None and view.gaps.marked_complete and len(view.gaps.declared_whole) >= n
