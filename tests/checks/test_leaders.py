@@ -10,8 +10,10 @@ import pytest
 
 import tracekit
 from tests.examples import recording
+from tests.parts.compare import in_parts
 from tracekit.analysis import analyze
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.parquet import read_parquet
 
 ROOT = Path(__file__).parents[2]
 NAME = "timing.leaders"
@@ -108,3 +110,11 @@ def test_the_leaders_of_other_systems(path: str, expected: list[tuple[str, int |
 
 def test_an_ordinary_lock_has_no_leader() -> None:
     assert NAME not in analyze(recording("c1 lock.grant lock.name=orders"))
+
+
+@pytest.mark.parametrize("sample", ["raft-vote-without-log-check", "raft-two-leaders", "multi-paxos-ignore-reports"])
+def test_a_run_in_parts_has_the_same_leaders(sample: str) -> None:
+    trace = read_parquet(ROOT / "sample_traces" / f"{sample}.parquet")
+    whole, parts = analyze(trace, check=NAME)[NAME], in_parts(trace, 200, check=(NAME,))[NAME]
+    assert (reigns(parts.facts), parts.remark, parts.remarkable) == (reigns(whole.facts), whole.remark, True)
+    assert parts.facts["failed elections"] == whole.facts["failed elections"]
