@@ -211,7 +211,7 @@ def command(
     from tracekit.trace.memory import limited_to
 
     shown, files = _destinations(outputs)
-    config = _config(config_file, no_config, settings)
+    config = config_of(config_file, no_config, settings)
     known = _baseline(baseline or config.baseline, update_baseline)
     if follow:
         from tracekit.cli.follow import followed, log_names, without_stories
@@ -324,7 +324,7 @@ def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
     return shown[0] if shown else "text", files
 
 
-def _config(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
+def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
     from tracekit.inputs.config import Config, find_config, read_config
     from tracekit.inputs.settings import Settings
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from tracekit.cli.completion import formats, offer
-from tracekit.cli.text import Seconds, read_one, status, style, width
+from tracekit.cli.completion import offer
+from tracekit.cli.one_run import given_options, read_with_settings, run_options
+from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError, nearest
 
 if TYPE_CHECKING:
@@ -28,40 +30,38 @@ Examples:
   tracekit show run.parquet
   tracekit show run.parquet --around n1:203           the event with its causes and effects
   tracekit show run.parquet --around n1.log:912
+  tracekit show history.edn --why history.edn:19      why this response is allowed
   tracekit show run.parquet --where 'raft.role == "leader"'
   tracekit show run.parquet --where 'process == "n2" and 3 <= time < 4'
   tracekit show run.parquet --possibly 'count(raft.role == "leader" and up) >= 2'
   tracekit show run.parquet --browser
 
 \b
-Exit codes: 0 shown, 2 unreadable input, 3 --possibly undecided.""",
+Exit codes: 0 shown, 2 unreadable input, 3 --possibly undecided, or --why has no explanation.""",
 )
-@click.argument("trace", metavar="TRACE", shell_complete=offer(files=True))
+@click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
 @click.option("--around", metavar="EVENT", help="Show an event's nearest causes and effects: n1:203, or n1.log:912.")
+@click.option(
+    "--why", metavar="EVENT", help="Explain why a client's response is allowed, or show the rule that it breaks."
+)
 @click.option("--where", metavar="EXPR", help="List events by their fields, process, kind, seq, or time in seconds.")
 @click.option("--possibly", "expression", metavar="EXPR", help="Find a global state in which EXPR is true.")
 @click.option("--browser", is_flag=True, help="Serve the interactive report on 127.0.0.1 and open it, until Ctrl-C.")
-@click.option(
-    "--from",
-    "format_name",
-    metavar="FORMAT|MAPPING.toml",
-    help="The file's format; recognised if not given.",
-    shell_complete=offer(formats, files=True),
-)
-@click.option("--skew", type=Seconds(), default=0.0, help="For --possibly: how far clocks may differ, such as 5ms.")
-@click.option("--budget", type=Seconds(), default=60.0, help="For --possibly: how long to search (60s).")
+@run_options
 def command(
-    trace: str,
+    traces: tuple[str, ...],
     around: str | None,
+    why: str | None,
     where: str | None,
     expression: str | None,
     browser: bool,
-    format_name: str | None,
-    skew: float,
-    budget: float,
+    **settings: Any,
 ) -> int:
-    """Look at a recorded run: an overview, some events, one with its causes and effects, or a state it may have been
-    in."""
+    """Look at a recorded run: an overview, some events, one with its causes and effects, why a response is allowed, or
+    a state that the run may have been in. Several files are the logs of one run.
+
+    --why takes the options of analyze, and reads tracekit.toml. --possibly takes --skew and --budget.
+    """
     from tracekit.execution import Execution, Options
     from tracekit.order.predicates import possibly
 
@@ -69,7 +69,14 @@ def command(
         raise click.UsageError("--around, --where and --possibly cannot be combined")
     if browser and (where is not None or expression is not None):
         raise click.UsageError("--browser cannot be combined with --where or --possibly; the page has its own search")
-    execution = Execution(read_one([trace], (format_name,) if format_name else ()), Options(skew_ns=round(skew * 1e9)))
+    if why is not None:
+        if browser or any(question is not None for question in (around, where, expression)):
+            raise click.UsageError("--why cannot be combined with --around, --where, --possibly or --browser")
+        return _explain(traces, why, settings)
+    if unused := [option for option in given_options(settings) if option not in ("--from", "--skew", "--budget")]:
+        raise click.UsageError(f"{unused[0]} needs --why")
+    skew, budget = settings["skew"], settings["budget"]
+    execution = Execution(read_one(traces, settings["from_"]), Options(skew_ns=round(skew * 1e9)))
     if browser:
         _serve(execution, around)
         return 0
@@ -81,18 +88,36 @@ def command(
             found = possibly(execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget)
         click.echo(_state(execution, expression, found))
         return 3 if found.answer is None else 0
-    click.echo(_overview(execution, trace) if around is None else _around(execution, around))
+    click.echo(_overview(execution, traces) if around is None else _around(execution, around))
     return 0
 
 
-def _overview(execution: Execution, path: str) -> str:
+def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int:
+    """Prints why the response at an event is allowed, and returns the exit code."""
+    from tracekit.execution import Execution
+    from tracekit.parts.analyst import check_whole
+    from tracekit.report.explanation import explanation_text
+    from tracekit.why import explain
+
+    trace, settings = read_with_settings(sources, options)
+    execution = Execution(trace, settings.options)
+    row = row_of(execution, event, "--why")
+    with status("checking") as say:
+        result = check_whole(execution, settings, lambda name, done, total: say(f"{name}   ({done + 1} of {total})"))
+        say("looking for an order")
+        explanation = explain(execution, result, [row], thorough=True)[row]
+    click.echo(explanation_text(explanation, width(), style))
+    return 0 if explanation.check else 3
+
+
+def _overview(execution: Execution, paths: Sequence[str]) -> str:
     from tracekit.analysis import title
     from tracekit.base.words import clean, count
     from tracekit.report.overview import overview
 
     trace = execution.trace
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
-    head = f"{Path(path).name}   {title(trace)}   {count(len(trace), 'event')}{aside}"
+    head = f"{', '.join(Path(path).name for path in paths)}   {title(trace)}   {count(len(trace), 'event')}{aside}"
     some = trace.event(len(trace) // 2) if len(trace) else "EVENT"
     return "\n".join(
         [
@@ -100,7 +125,7 @@ def _overview(execution: Execution, path: str) -> str:
             "",
             overview(execution, width()),
             "",
-            clean(f"next: tracekit show {path} --around {some}    in a browser: --browser"),
+            clean(f"next: tracekit show {' '.join(paths)} --around {some}    in a browser: --browser"),
         ]
     )
 
@@ -181,8 +206,8 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
     return "\n".join(lines)
 
 
-def row_of(execution: Execution, event: str) -> int:
-    """The row of the event that `--around` names. Raises TracekitError TK310 if there is none."""
+def row_of(execution: Execution, event: str, option: str = "--around") -> int:
+    """The row of the event that an option names. Raises TracekitError TK310 if there is none."""
     trace = execution.trace
     row = trace.find(event)
     if row is not None:
@@ -195,7 +220,7 @@ def row_of(execution: Execution, event: str) -> int:
     raise TracekitError(
         "TK310",
         f"the trace has no event {event}",
-        at="--around",
+        at=option,
         want=want,
         help="name an event by process:seq, or by the file:line that it came from",
     )

@@ -31,7 +31,7 @@ def judge_with_corrected_clocks(
     execution: Execution, options: Options, undecided: CheckResult, judge: CheckFunction
 ) -> CheckResult:
     """The verdict that holds for all offsets which the messages allow. undecided: the result without the clocks."""
-    corrected = execution.derive(_correct) if execution.operations.real_time.refuted else None
+    corrected = execution.derive(correct_clocks) if execution.operations.real_time.refuted else None
     if corrected is None:
         return undecided
     lenient, strict, slack = corrected
@@ -48,7 +48,7 @@ def judge_with_corrected_clocks(
     return replace(result, rests_on=(guess, *others))
 
 
-def _correct(execution: Execution) -> tuple[Execution, Execution | None, int] | None:
+def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, int] | None:
     """The run with corrected times, first with the slack as its skew, then with shortened calls; and the slack."""
     trace, operations, offsets = execution.trace, execution.operations, offsets_of(execution.happens_before)
     clients = unique(operations.process).astype(np.int64)

@@ -22,6 +22,11 @@ MAX_CERTIFIED = 1000
 """Linearizations of up to this many operations are kept and reported as certificates."""
 
 
+def keeps_orders(subhistories: Subhistories) -> bool:
+    """Whether a method should return its linearizations."""
+    return subhistories.with_orders or len(subhistories.key) <= MAX_CERTIFIED
+
+
 @immutable
 class Broken:
     """A key that has no linearization.

@@ -32,6 +32,7 @@ class Subhistories:
     initial: int64, shape (keys,): the code of each object's initial state.
     program: int64, shape (k, 2): each operation's client (-1 if its program order is unknown) and its position in that
         order. It is set only if the clocks do not imply program order.
+    with_orders: whether methods keep the linearizations that they find, however long those are.
     """
 
     history: History
@@ -40,6 +41,7 @@ class Subhistories:
     names: list[Any]
     initial: Int64
     program: Int64 | None = None
+    with_orders: bool = False
 
     def __len__(self) -> int:
         return len(self.names)

@@ -16,7 +16,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
+from tracekit.consistency.findings import Broken, Findings, Undecided, keeps_orders
 from tracekit.consistency.linearizability.search import exhaustive
 from tracekit.consistency.subhistories import Subhistories, each_key, of_keys, select_entries
 from tracekit.execution import Budget
@@ -60,7 +60,7 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
         return Findings()
     order, conflict = _linearize(subhistories)
     orders = {}
-    if len(key) <= MAX_CERTIFIED:
+    if keeps_orders(subhistories):
         orders = {k: a.operation[order[key[order] == k]] for k in unique(key).tolist() if conflict[k] == NEVER}
     if (conflict == NEVER).all():
         return Findings(orders=orders)

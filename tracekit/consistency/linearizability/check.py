@@ -79,7 +79,7 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
     if unusable and (history.model.valued or "value" in execution.trace):
         return CheckResult(reasons=(unusable,), rests_on=(*rests_on, history.choice.text))
     subhistories, budget = split_by_key(history), Budget(options.budget_s)
-    unclear = _find_unclear(subhistories)
+    unclear = find_unclear(subhistories)
     judgement = readings.judge_all_readings(of_keys(subhistories, ~unclear.keys), budget)
     result = _result(judgement, unclear, options)
     if budget.interrupted:
@@ -103,7 +103,7 @@ class _Unclear:
     excuses: tuple[tuple[Statement, Bool], ...]
 
 
-def _find_unclear(subhistories: Subhistories) -> _Unclear:
+def find_unclear(subhistories: Subhistories) -> _Unclear:
     """Finds the operations whose effect or timing is unknown. O(m)."""
     history, actions = subhistories.history, subhistories.actions
     operations, (key, names) = history.operations, history.keys

@@ -31,7 +31,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings
+from tracekit.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.consistency.history import BEFORE, READS_FROM, Tie
 from tracekit.consistency.linearizability.search.sweep import previous
 from tracekit.consistency.subhistories import Subhistories, each_key, select_entries, single_key
@@ -183,7 +183,7 @@ def _by_zones(subhistories: Subhistories) -> Findings:
         k: Broken(int(a.operation[breaks[k]]), partial(_find_stale_read_of_key, subhistories, k), int(zones.count[k]))
         for k in np.flatnonzero(zones.count).tolist()
     }
-    if broken or len(key) > MAX_CERTIFIED:
+    if broken or not keeps_orders(subhistories):
         return Findings(broken)
     # The linearization has the clusters in order, each with its write first and its reads by start time.
     rank = np.zeros(len(zones.low), np.int64)

@@ -28,10 +28,10 @@ ADVICE = (
 
 def judge_without_invocations(execution: Execution, options: Options, judge: CheckFunction) -> CheckResult:
     """The verdict if it does not depend on when the calls began, else UNKNOWN. Runs `judge` at most twice."""
-    shortest = judge(_with_starts(execution, longest=False), options)
+    shortest = judge(with_starts(execution, longest=False), options)
     if not shortest.violations_total:
         return shortest
-    longest = judge(_with_starts(execution, longest=True), options)
+    longest = judge(with_starts(execution, longest=True), options)
     if longest.violations_total:
         sequential = Statement(Assumed.SESSIONS, "each client makes one call at a time (assumed)")
         return replace(longest, rests_on=(*longest.rests_on, sequential))
@@ -41,7 +41,7 @@ def judge_without_invocations(execution: Execution, options: Options, judge: Che
     return replace(longest, certificate=None, reasons=reasons, suspected=(first,), tried=ADVICE)
 
 
-def _with_starts(execution: Execution, *, longest: bool) -> Execution:
+def with_starts(execution: Execution, *, longest: bool) -> Execution:
     """The same run with a start time for every call, making the calls as long or as short as possible."""
     operations, trace, model = execution.operations, execution.trace, execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")

@@ -12,7 +12,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int32, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import listed
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, broken_by
+from tracekit.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.consistency.history import BEFORE
 from tracekit.consistency.subhistories import Subhistories
 from tracekit.history.models import ABSENT
@@ -294,5 +294,5 @@ def findings_of(
     elements: Elements, broken: dict[int, Broken], linearizations: Callable[[], dict[int, Int64]]
 ) -> Findings:
     """The findings, with linearizations if no key is broken and the history is short."""
-    short = not broken and len(elements.subhistories.key) <= MAX_CERTIFIED
+    short = not broken and keeps_orders(elements.subhistories)
     return Findings(broken, orders=linearizations() if short else {})

@@ -16,7 +16,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import listed
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings
+from tracekit.consistency.findings import Broken, Findings, keeps_orders
 from tracekit.consistency.history import BEFORE, Tie
 from tracekit.consistency.subhistories import Subhistories, each_key
 from tracekit.execution import Budget
@@ -60,9 +60,7 @@ def decide(subhistories: Subhistories) -> Findings:
         time = ends[bisect_left(ends, True, key=lambda time: one.order(time) is None)]
         read = next(read for read in one.members if one.end[read] == time)
         broken[key] = Broken(int(one.subhistories.actions.operation[read]), partial(one.describe, time, read))
-    return Findings(
-        broken, orders=orders if len(subhistories.key) <= MAX_CERTIFIED else {}, declined=frozenset(declined)
-    )
+    return Findings(broken, orders=orders if keeps_orders(subhistories) else {}, declined=frozenset(declined))
 
 
 class _Growing:

@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int32, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.consistency.findings import MAX_CERTIFIED, Broken, Findings, broken_by
+from tracekit.consistency.findings import Broken, Findings, broken_by, keeps_orders
 from tracekit.consistency.linearizability.containers.elements import Line, by_key, line_of
 from tracekit.consistency.subhistories import Subhistories
 from tracekit.history.models import UNANSWERED
@@ -141,7 +141,7 @@ def decide(subhistories: Subhistories) -> Findings:
         others = broken.get(key, wrong)
         first = wrong if ended[wrong.breaks] < ended[others.breaks] else others
         broken[key] = replace(first, count=others.count + (key in broken))
-    if broken or len(subhistories.key) > MAX_CERTIFIED:
+    if broken or not keeps_orders(subhistories):
         return Findings(broken)
     spans &= has_add & ~stays
     added = np.where(spans, np.minimum(add_before, out_from), add_by)

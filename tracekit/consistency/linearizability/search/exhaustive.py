@@ -50,7 +50,7 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
     a, total = subhistories.actions, len(subhistories.key)
     findings, widest, peak, rest = Findings(), 0, 1, subhistories
     # Appends and step functions need Python for each new state, so they gain nothing from threads.
-    if total >= 2 * SHARD and a.calls is None and (a.argument == ANY).all():
+    if total >= 2 * SHARD and not subhistories.with_orders and a.calls is None and (a.argument == ANY).all():
         done = _search_shards(subhistories, budget)
         undecided = [key for one in done for key in one.undecided]
         findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
@@ -114,20 +114,19 @@ def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int,
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     orders: dict[int, Int64] = {}
+    logged, certified = (subhistories.with_orders or total <= most for most in (LOGGED, MAX_CERTIFIED))
     peak = 1
     words = np.where(widths > 0, words_of(widths), 0)
     for chosen in (words == width for width in unique(words[words > 0])):
         part = of_keys(subhistories, chosen)
-        sweep = Sweep(
-            part, int(widths[chosen].max()), memory, total <= LOGGED, events if part is subhistories else None
-        )
+        sweep = Sweep(part, int(widths[chosen].max()), memory, logged, events if part is subhistories else None)
         for key, outcome in sweep.run(budget, scale):
             of_key = part
             if outcome is None:
                 of_key = of_keys(part, np.arange(len(subhistories)) == key)
-                own_sweep = Sweep(of_key, int(widths[key]), memory, total <= LOGGED)
+                own_sweep = Sweep(of_key, int(widths[key]), memory, logged)
                 outcome = follow(own_sweep, budget, scale)
-                if total <= MAX_CERTIFIED:
+                if certified:
                     orders.update(own_sweep.orders())
                 peak = max(peak, own_sweep.peak)
             if isinstance(outcome, Undecided):
@@ -136,7 +135,7 @@ def _search(subhistories: Subhistories, budget: Budget, memory: int, scale: int,
                 broken[key] = Broken(
                     int(of_key.actions.operation[outcome.entry]), partial(_describe_stuck, of_key, outcome, total)
                 )
-        if total <= MAX_CERTIFIED:
+        if certified:
             orders.update(sweep.orders())
         peak = max(peak, sweep.peak)
     return _Searched(broken, undecided, orders, int(widths.max(initial=0)), peak)

@@ -196,7 +196,7 @@ class Sweep:
         self.entries = 0
         self.known: set[tuple[int, int]] = set()
         self.spent, self.peak = len(self.events), 1
-        self.log = np.zeros((1_000_000 if logged else 0, 3), np.int64)
+        self.log = np.zeros((max(1_000_000, 50 * len(self.events)) if logged else 0, 3), np.int64)
 
     def _actions(self) -> Int64:
         a = self.subhistories.actions

@@ -1,0 +1,78 @@
+"""The options of `analyze` that change a verdict, for commands that judge exactly one run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import click
+from click.core import ParameterSource
+
+from tracekit.base.words import clean
+from tracekit.cli import analyze
+from tracekit.cli.text import avoid_pandas_import, read_with_progress
+
+if TYPE_CHECKING:
+    from tracekit.inputs.config import Config
+    from tracekit.inputs.paths import Files
+    from tracekit.inputs.reading import Reader
+    from tracekit.inputs.runs import Inputs
+    from tracekit.inputs.settings import Settings
+    from tracekit.trace.trace import Trace
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+SHARED = (
+    "check", "never", "inevitable", "monitor", "from_", "model", "expect", "causality", "skew", "budget", "complete",
+    "repeats", "settle", "config_file", "no_config",
+)  # fmt: skip
+
+
+def run_options(function: F) -> F:
+    """Gives a command the `SHARED` options, exactly as `analyze` defines them."""
+    shared = [option for option in analyze.command.params if option.name in SHARED]
+    function.__click_params__ = [*vars(function).get("__click_params__", ()), *shared[::-1]]  # type: ignore[attr-defined]
+    return function
+
+
+def given_options(names: Iterable[str]) -> list[str]:
+    """How the command line spells those of some parameters that the user has set."""
+    context, wanted = click.get_current_context(), set(names)
+    return [
+        option.opts[0]
+        for option in context.command.params
+        if option.name in wanted and context.get_parameter_source(option.name) is not ParameterSource.DEFAULT
+    ]
+
+
+def read_with_settings(
+    sources: Sequence[str], options: dict[str, Any], output: str | None = None
+) -> tuple[Trace, Settings]:
+    """Reads one run as `analyze` would, under the options and the settings file. Raises as `read_run`.
+
+    output: a file that the caller is going to write. It must not be one that is read.
+    """
+    from tracekit.errors import TracekitError
+    from tracekit.inputs.runs import read_run, read_runs
+    from tracekit.trace.output import same_file
+
+    given = dict(options)
+    config, paths = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given), list[str]()
+
+    def gather(files: Files, joining: Config, read: Reader, **more: Any) -> Inputs:
+        paths.extend(files.paths)
+        if output and any(same_file(file, output) for file in (str(config.path), *config.settings(*paths).files)):
+            hint = "write to another file"
+            raise TracekitError("TK305", "the output would overwrite what is read", at=output, help=hint)
+        join = {"join": True} if joining.given["join"] else {}
+        return read_runs(files, replace(config, given={**config.given, **join}), read, **more)
+
+    def note(line: str) -> None:
+        click.echo(clean(line), err=True)
+
+    avoid_pandas_import()
+    trace = read_run(sources, config.settings(), note, read_with_progress, output, gather)
+    for sentence in config.describe(*paths):
+        note(f"note: {sentence}")
+    return trace, config.settings(*paths)

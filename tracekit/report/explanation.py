@@ -1,0 +1,37 @@
+"""The answer to "why is this allowed?", for a terminal."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from tracekit.base.words import clean, wrapped
+from tracekit.report.finding import Style, finding, plain
+
+if TYPE_CHECKING:
+    from tracekit.results import WitnessEvent
+    from tracekit.why import Explanation
+
+
+def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:
+    """The event, whether it is allowed, the reasons, and the part of the order that they mention."""
+    subject, check = explanation.subject, clean(explanation.check)
+    lines = [_line(subject, len(subject.event)), ""]
+    if explanation.violation is not None:
+        lines += [f"{style('VIOLATED', 'violated')}   {check}", ""]
+        lines += [f"  {line}".rstrip() for line in finding(explanation.violation, width - 2, style)]
+    else:
+        lines += [f"{style('ALLOWED', 'holds')}    by {check}" if check else style("NO EXPLANATION", "unknown"), ""]
+        lines += [f"  {line}" for sentence in explanation.sentences for line in wrapped(clean(sentence), width - 2)]
+    if explanation.order:
+        widest = max(len(step.event) for step in explanation.order)
+        lines += ["", "  They take effect in this order:"]
+        for number, step in enumerate(explanation.order, 1):
+            mark = style("   <- this one", "dim") if step.event == subject.event else ""
+            lines.append(f"    {number}  {_line(step, widest)}{mark}")
+    if explanation.rests_on:
+        lines += ["", *wrapped(clean(f"rests on: {'; '.join(explanation.rests_on)}"), width)]
+    return "\n".join(lines)
+
+
+def _line(step: WitnessEvent, widest: int) -> str:
+    return clean(f"{step.event:<{widest}}   {step.text}" + (f"   ({step.source})" if step.source else ""))
