@@ -102,6 +102,7 @@ class Cause:
     summary: one or two sentences: ``replica-2 served the read 14 ms before the write reached it.``
     server: the process that gave the response.
     events, edges: the witness again, with the events of the servers and any faults among its own.
+    unmapped: the fields of those events that are lines or spans beside the trace, so that they can be drawn.
     """
 
     code: str
@@ -109,6 +110,7 @@ class Cause:
     server: str
     events: tuple[WitnessEvent, ...]
     edges: tuple[Edge, ...] = ()
+    unmapped: tuple[Mapping[str, Any], ...] = field(default=(), compare=False, repr=False)
 
 
 @dataclass(frozen=True)

@@ -89,16 +89,19 @@ def read_runs(
             inputs.skipped = {path: why for path, why in inputs.skipped.items() if path not in paths}
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
     _suggest_drafts(inputs.errors, files)
-    if inputs.skipped:
-        inputs.runs = {_note_skipped(run, files, inputs.skipped): files for run, files in inputs.runs.items()}
+    inputs.runs = {_with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()}
     return inputs
 
 
-def _note_skipped(run: Trace, files: Sequence[str], skipped: Mapping[str, str]) -> Trace:
-    """Notes each skipped file in or below the folders of a run's files, since it may belong to that run."""
-    folders = {Path(file).parent for file in files}
-    beside = (path for path in skipped if not folders.isdisjoint(Path(path).parents))
-    return replace(run, notes=tuple(f"{path} is skipped: {skipped[path]}" for path in beside))
+def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
+    """Tells a run its files, and each skipped file in or below their folders, since that may belong to it."""
+    if not own:
+        return run
+    folders = {Path(file).parent for file in own}
+    beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
+    notes = tuple(f"{path} is skipped: {skipped[path]}" for path in beside)
+    paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
+    return replace(run, notes=notes or run.notes, files=paths)
 
 
 def read_run(

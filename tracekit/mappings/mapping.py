@@ -34,6 +34,7 @@ LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
 SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
+                  "span_id": {"join": ["span.trace", "span.id"], "optional": True},
                   "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
 ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'

@@ -40,7 +40,7 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
     ------
     TracekitError: TK101 or TK202 if a file cannot be read, TK201 if it has no spans, TK204 if none is selected.
     """
-    spans = SpanTable(join(merge_traced([_read(path) for path in paths])))
+    spans = read_spans(paths)
     path = Path(spans.trace.path or paths[0])
     columns = spans.attributes() | {name: spans.text(name) for name in FIELDS}
     columns["span.start"], columns["span.end"] = _intervals(*spans.times())
@@ -64,6 +64,11 @@ def with_span_rows(paths: Sequence[Path], mapping: MappingFile, apply: Callable[
     return replace(
         trace, accounts=(*spans.trace.accounts, *trace.accounts), set_aside=spans.trace.set_aside + trace.set_aside
     )
+
+
+def read_spans(paths: Sequence[Path]) -> SpanTable:
+    """Reads the spans of several files as one table. Raises TracekitError like `with_span_rows`."""
+    return SpanTable(join(merge_traced([_read(path) for path in paths])))
 
 
 def _intervals(start: pa.Array, end: pa.Array) -> tuple[pa.Array, pa.Array]:

@@ -147,4 +147,8 @@ def check_whole(execution: Execution, settings: Settings, progress: analysis.Pro
     result = analysis.analyze(
         execution, check=settings.check, expect=settings.expect, everything=settings.all, progress=progress
     )
+    if any(check.violations or check.suspected for check in result.checks):
+        from tracekit.causes import explain
+
+        result = replace(result, checks=explain(result.checks, execution))
     return replace(result, execution=execution)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Callable
 
 from tracekit.base.words import clean, wrapped
-from tracekit.results import Violation
+from tracekit.results import Step, Violation
 
 Style = Callable[[str, str], str]
 """Colours a string according to its role: ``style(text, "violated")``."""
@@ -25,8 +26,11 @@ def sentences(summary: str) -> tuple[str, str]:
 
 
 def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
-    """The lines of a violation: its summary, its events with their links, and its consequence."""
+    """The lines of a violation: its summary and cause, its steps with their links, and its consequence."""
     lines = wrapped(clean(violation.summary), width)
+    lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
+    if violation.broken_assumption:
+        lines += wrapped(clean(f"Assumption broken: {violation.broken_assumption}"), width)
     lines += ["", *_steps(violation, width, style)] if violation.events else []
     lines += [""] if violation.argument else []
     for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
@@ -38,21 +42,32 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
 
 def _steps(violation: Violation, width: int, style: Style) -> list[str]:
     """One line per step: ``2  n2:77  stores it      message 207 from n1``. What does not fit goes on the next line."""
-    steps = violation.steps
+    steps = violation.story
     names = [clean(step.event) for step in steps]
     texts = [clean(step.text + (f"   ({step.source})" if step.source else "")) for step in steps]
-    marks = [f"<- conflicts with {len(steps)}" if step.rival else "" for step in steps[:-1]] + [BROKEN]
+    culprit = max(number for number, step in enumerate(steps, 1) if step.event == violation.culprit)
+    marks = [f"<- conflicts with {culprit}" if step.rival else "" for step in steps]
+    marks[culprit - 1] = BROKEN
     links = [f"{clean(step.tie)}   {mark}".strip() for step, mark in zip(steps, marks, strict=True)]
-    indent = len(f"  {len(names)}  ") + max(map(len, names)) + 2
+    margin = len(f"  {len(names)}  ")
+    indent = margin + max(map(len, names)) + 2
     column = min(max(map(len, texts)) + 3, width - indent - 24)
     lines = []
-    for i, (name, text, link) in enumerate(zip(names, texts, links, strict=True), 1):
+    for i, (step, name, text, link) in enumerate(zip(steps, names, texts, links, strict=True), 1):
         first, *more = wrapped(text, width - indent)
-        number = f"  {i:>{len(str(len(names)))}}  "
-        head = f"{number}{style(name, 'name')}{' ' * (indent - len(number) - len(name))}"
+        head = f"{i:>{margin - 2}}  {style(name, 'name')}{' ' * (indent - margin - len(name))}"
         fits = not more and len(first) + 2 <= column and indent + column + len(link) <= width
         lines.append(head + (f"{first:<{column}}{style(link, 'dim')}" if fits and link else first))
         lines += [" " * indent + line for line in more]
         if link and not fits:
             lines.append(" " * (indent + 2) + style(link, "dim"))
+        lines += [" " * margin + style(line, "dim") for line in _quotation(step, width - margin)]
     return lines
+
+
+def _quotation(step: Step, width: int) -> list[str]:
+    """The step's line of the log. One that is too long for two lines loses its end."""
+    lines = textwrap.wrap(
+        clean(step.logged or ""), max(width - 2, 20), break_on_hyphens=False, max_lines=2, placeholder=" …"
+    )
+    return [f"| {line}" for line in lines]

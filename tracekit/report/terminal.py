@@ -290,6 +290,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     lines += [] if suffix else [" " * LABEL + line for line in wrapped(reference, width - LABEL)]
     for violation in check.violations[:shown]:
         lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
+    lines += (
+        ["", *(f"  {line}" for line in wrapped(clean(check.common_cause), width - 2))] if check.common_cause else []
+    )
     hidden = check.violations_total - min(shown, len(check.violations))
     if hidden > 0:
         listed = len(check.violations)

@@ -228,6 +228,7 @@ class Trace:
     numbered: whether `seq` was recorded, rather than counted by the reader.
     closed: in joined logs, the processes whose own logs are all complete.
     notes: a sentence for each file beside the run's own that was skipped.
+    files: the files that it was read from, and those that were skipped beside them.
     outline: set if the trace is a part of a larger run.
     """
 
@@ -248,6 +249,7 @@ class Trace:
     numbered: bool = field(default=True, kw_only=True)
     closed: frozenset[str] = field(default=frozenset(), kw_only=True)
     notes: tuple[str, ...] = field(default=(), kw_only=True)
+    files: tuple[Path, ...] = field(default=(), kw_only=True)
     outline: Outline | None = field(default=None, kw_only=True)
 
     def __post_init__(self) -> None:

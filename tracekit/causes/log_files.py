@@ -1,0 +1,97 @@
+"""Reads a run's text files a second time, to quote some lines and to search those that gave no events.
+
+Only files that the user gave are opened. A `source` that a trace names is never taken as a path.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.words import shorten
+from tracekit.errors import TracekitError
+from tracekit.formats.pieces import Text
+from tracekit.formats.text import head_of, is_binary, split_lines, strip_colours
+from tracekit.trace.accounts import Account
+from tracekit.trace.columns import matching
+from tracekit.trace.parquet import MAGIC
+
+MAX_QUOTED = 400
+"""A quoted line is cut off after this many characters."""
+MAX_FOUND = 1_000_000
+"""A search of one file ends after this many lines."""
+
+
+class LogFiles:
+    """The text files of a run, and the files beside them that were skipped."""
+
+    def __init__(self, paths: Sequence[Path], accounts: Sequence[Account]) -> None:
+        self.paths, self.accounts = paths, accounts
+
+    def name(self, path: Path) -> str:
+        """What `source` calls a file: its name, with its folder if that is needed to tell it from others."""
+        is_shared = sum(other.name == path.name for other in self.paths) > 1
+        return f"{path.parent.name}/{path.name}" if is_shared else path.name
+
+    def with_other_lines(self) -> list[Path]:
+        """The files that may have lines which gave no event."""
+        used = {account.source for account in self.accounts if account.used == account.total}
+        return [path for path in self.paths if self.name(path) not in used and self._has_lines(path)]
+
+    def _has_lines(self, path: Path) -> bool:
+        """Whether an event's `line` counts the lines of this file, and not its records."""
+        if any(account.source == self.name(path) and account.unit != "line" for account in self.accounts):
+            return False
+        with suppress(TracekitError, OSError):
+            head = head_of(path)
+            return not head.startswith(MAGIC) and not is_binary(head)
+        return False
+
+    def quote(self, places: Iterable[str]) -> dict[str, str]:
+        """The line at each ``file:line``, as far as the file is one of these and can still be read."""
+        wanted = defaultdict(set)
+        for source, _, number in (place.rpartition(":") for place in places):
+            if number.isdecimal() and len(number) <= 18:
+                wanted[source].add(int(number))
+        quoted = {}
+        for source, numbers in wanted.items():
+            files = [path for path in self.paths if source in (self.name(path), str(path))]
+            if len(files) != 1 or not self._has_lines(files[0]):
+                continue
+            for present, texts in _pieces(files[0]):
+                for at in np.flatnonzero(isin(present, list(numbers))).tolist():
+                    quoted[f"{source}:{present[at]}"] = as_quoted(texts[at].as_py())
+                if present[-1] >= max(numbers):
+                    break
+        return quoted
+
+    def search(self, path: Path, pattern: str) -> tuple[Int64, pa.Array]:
+        """The numbers and the texts of a file's lines that match an RE2 expression."""
+        numbers, lines = [np.empty(0, np.int64)], [pa.array([], pa.large_string())]
+        for present, texts in _pieces(path):
+            hits = np.flatnonzero(matching(texts, pattern))
+            numbers.append(present[hits])
+            lines.append(texts.take(hits).cast(pa.large_string()))
+            if sum(map(len, numbers)) >= MAX_FOUND:
+                break
+        return np.concatenate(numbers), pa.concat_arrays(lines)
+
+
+def as_quoted(line: str) -> str:
+    """A line as findings show it."""
+    return shorten(line.strip().replace("\t", " "), MAX_QUOTED)
+
+
+def _pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
+    """Yields the numbers and the texts of a file's lines. A file that cannot be read any more ends early."""
+    with suppress(TracekitError, OSError):
+        for piece in Text(path).pieces():
+            numbers, texts = split_lines(strip_colours(piece.data))
+            if len(numbers):
+                yield numbers + piece.line - 1, texts
