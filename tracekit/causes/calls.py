@@ -9,9 +9,9 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, isin
 from tracekit.base.immutable import immutable
-from tracekit.consistency.session_history import READS
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
+from tracekit.history.sessions import READS
 from tracekit.results import Violation
 from tracekit.trace.columns import Column
 from tracekit.trace.trace import Trace

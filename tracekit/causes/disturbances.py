@@ -66,7 +66,8 @@ class Disturbances:
         noun = NOUNS.get(episode.state, episode.state.replace("-", " ")) or "fault"
         since_start = int(self.clock.values[episode.start] - self.clock.values[self.clock.present].min())
         when = duration(since_start) if self.is_timed else self.trace.source(episode.start)
-        return f"the {noun}{f' of {episode.process}' if episode.process else ''} at {when or self.trace.event(episode.start)}"
+        whose = f" of {episode.process}" if episode.process else ""
+        return f"the {noun}{whose} at {when or self.trace.event(episode.start)}"
 
     def _election(self, row: int) -> str:
         fields = self.trace.fields(row)

@@ -6,7 +6,7 @@ Only files that the user gave are opened. A `source` that a trace names is never
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -18,9 +18,9 @@ from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import head_of, is_binary, split_lines, strip_colours
-from tracekit.trace.accounts import Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
+from tracekit.trace.trace import Trace
 
 MAX_QUOTED = 400
 """A quoted line is cut off after this many characters."""
@@ -31,8 +31,8 @@ MAX_FOUND = 1_000_000
 class LogFiles:
     """The text files of a run, and the files beside them that were skipped."""
 
-    def __init__(self, paths: Sequence[Path], accounts: Sequence[Account]) -> None:
-        self.paths, self.accounts = paths, accounts
+    def __init__(self, trace: Trace) -> None:
+        self.paths, self.accounts = trace.files, trace.accounts
 
     def name(self, path: Path) -> str:
         """What `source` calls a file: its name, with its folder if that is needed to tell it from others."""

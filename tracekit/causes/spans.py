@@ -2,23 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
 
 from tracekit.causes.calls import Call
 from tracekit.causes.sightings import MAX_SIGHTINGS, Sighting, Stage
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.mappings.span_rows import read_spans
 from tracekit.results import WitnessEvent
+from tracekit.vocabulary.span import SPAN_ID
 
-if TYPE_CHECKING:
-    import pyarrow as pa
-
-SPAN_ID = "span_id"
-"""The column in which a mapping with ``[spans]`` keeps the span of each call."""
 HANDLES = ("server", "consumer")
 """The kinds of spans with which a server takes a request or a message."""
 
@@ -26,8 +25,8 @@ HANDLES = ("server", "consumer")
 class Spans:
     """The `Evidence` in the spans that a history was taken from."""
 
-    def __init__(self, execution: Execution, paths: Iterable[Path]) -> None:
-        self.execution, self.paths = execution, list(paths)
+    def __init__(self, execution: Execution) -> None:
+        self.execution = execution
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
         """The only server that handled a read without asking another."""
@@ -52,14 +51,11 @@ class Spans:
 
     @cached_property
     def _table(self) -> pa.Table | None:
-        import numpy as np
-        import pyarrow as pa
-        import pyarrow.compute as pc
 
-        from tracekit.mappings.span_rows import read_spans
-
+        if not self.execution.trace.files:
+            return None
         with suppress(TracekitError):
-            spans = read_spans(self.paths)
+            spans = read_spans(self.execution.trace.files)
             columns = {name: spans.text(f"span.{name}") for name in ("trace", "id", "parent", "links", "name", "kind")}
             service, instance = spans.text("span.service"), spans.text("span.instance")
             replicated = len(pc.unique(pc.binary_join_element_wise(service, instance.fill_null(""), "/")))
@@ -71,7 +67,6 @@ class Spans:
 
     def _below(self, call: Call) -> list[dict[str, Any]]:
         """The descendants of a call's span, parents first."""
-        import pyarrow.compute as pc
 
         column = self.execution.trace.get(SPAN_ID)
         own = None if column is None else column.at(call.completion)

@@ -81,7 +81,7 @@ class _Story:
         lines = disturbances.between(write.invoke, self.miss.read.completion, {self.server, *self.involved})
         lines = [line for line in lines if code != "restart" or not line[1].startswith(f"{self.server} was down")]
         for row, _ in lines:
-            self.before.append((time_at(self.execution.trace, row), *self.execution.witness([row])))
+            self._add_row(row)
         between = f" Between the write and the read, {listed([clause for _, clause in lines])}." if lines else ""
         return code, summary + between
 
@@ -123,7 +123,7 @@ class _Story:
         if had.row is not None and served and served.row is not None:
             row = self.execution.derive(Disturbances).restart_between(had.row, served.row)
             if row is not None:
-                self.before.append((time_at(trace, row), *self.execution.witness([row])))
+                self._add_row(row)
                 what = "lost its state" if trace.named("replica.reset")[row] else "restarted"
                 return "restart", f" In between, it {what}."
         for one in source.of_write(older) if older else ():
@@ -203,6 +203,9 @@ class _Story:
         what = _name(call) if call else self.write
         text = f"{STEP.get(one.stage, 'records')} {what}" + (f" to {one.peer}" if one.stage is Stage.SENT else "")
         self._add_step(one, f"{text}, {self._gap(one)}after the read" if is_late else text, is_late=is_late)
+
+    def _add_row(self, row: int) -> None:
+        self.before.append((time_at(self.execution.trace, row), self.execution.witness([row])[0]))
 
     def _add_step(self, one: Sighting, text: str, *, is_late: bool = False) -> None:
         event = replace(one.event, text=text)

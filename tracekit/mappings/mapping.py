@@ -26,6 +26,7 @@ from tracekit.mappings.patterns import Pattern, compile_pattern, mentions_escape
 from tracekit.mappings.templates import MEANING, Template, compile_template
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED
+from tracekit.vocabulary.span import SPAN_ID
 
 TOP = ("absent", "csv", "date", "drafted", "encoding", "event", "ignore", "in_order", "one_recorder", "only",
        "operation", "patterns", "recognise", "run", "sequential", "servers", "spans",
@@ -34,7 +35,7 @@ LIBRARY = Path(__file__).parent / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
 SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span.end",
-                  "span_id": {"join": ["span.trace", "span.id"], "optional": True},
+                  SPAN_ID: {"join": ["span.trace", "span.id"], "optional": True},
                   "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
 ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'

@@ -12,6 +12,8 @@ from tracekit.base.words import duration
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 
+SPAN_ID = "span_id"
+"""The column in which a mapping with ``[spans]`` keeps the span of each call, as ``TRACE:SPAN``."""
 BEGINS = {"client": "calls", "server": "handles", "producer": "sends", "consumer": "takes"}
 
 
