@@ -10,6 +10,7 @@ from .order import channels, clocks, declared_bounds, hybrid_clocks
 from .raft import SIMULATED_RAFT, ensembles, raft
 from .sample import Sample
 from .snapshots import HEALTHY_SNAPSHOTS, colored_snapshots, snapshots
+from .spans import SPANS
 from .stores import SPLIT_STORES, TRANSACTIONAL_STORES, histories, sessions
 from .streams import broadcasts, partitions, watches
 
@@ -21,5 +22,5 @@ SAMPLES: tuple[Sample, ...] = (
     *MULTI_PAXOS, *PBFT, *pbft(), *GENERALS,
     *HEALTHY_COMMITMENTS, *commitments(),
     *SPLIT_STORES, *TRANSACTIONAL_STORES, *CONSENSUS,
-    *LOCKS, *broadcasts(), *partitions(), *ensembles(), *watches(), *HASH_TABLES,
+    *LOCKS, *broadcasts(), *partitions(), *ensembles(), *watches(), *HASH_TABLES, *SPANS,
 )  # fmt: skip

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import tracekit
 from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Result, TraceSummary, Violation
@@ -312,3 +313,14 @@ def stale_read() -> tuple[Result, Execution]:
     )  # fmt: skip
     trace = summary(execution.trace, "stale.parquet", "3 clients")
     return Result(trace=trace, checks=(check,), rests_on=("model: register (declared)",)), execution
+
+
+def end_times_only() -> Result:
+    """A history with one line after each call, in nanoseconds since 1970. A slow call may explain its stale read."""
+    builder = TraceBuilder(("worker-1", "worker-2"), Run(model="kv"))
+    calls = (("worker-1", "write", 100), ("worker-1", "read", 100), ("worker-1", "write", 208), ("worker-1", "read", 208),
+             ("worker-2", "read", 100))  # fmt: skip
+    for k, (process, f, value) in enumerate(calls):
+        time_ns = 1_798_223_178_492_628_000 + 20 * k * MILLISECOND
+        builder.add({"process": process, "kind": "ok", "f": f, "key": "cart:2", "value": value, "time_ns": time_ns})
+    return tracekit.analyze(builder.build(path="workers.log"))

@@ -74,7 +74,8 @@ class Broadcasts(Timeline):
             own = self.delivered[self.process[self.delivered.at] == process]
             shown = np.flatnonzero(isin(own.message, asked))
             for k in range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8)) if len(shown) else ():
-                table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", self.message(own.at[k]))
+                message = self.message(own.at[k])
+                table.add(own.at[k], self.name(own.at[k]), f"no. {k + 1}", message, value=message)
         return table.picture("Messages in the order in which each process delivered them")
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:

@@ -74,7 +74,8 @@ class Consensus(Timeline):
         table, instance = Table(self, positions), self.numbers("consensus.instance")[positions[-1]]
         for column, values in (("proposes", self.inputs), ("decides", self.decided)):
             for at in values[values.instance == instance].at[:MAX_PICTURED]:
-                table.add(at, self.name(at), column, self.value("consensus.value", at))
+                value = self.value("consensus.value", at)
+                table.add(at, self.name(at), column, value, value=value)
         return table.picture(f"Values proposed and decided{self.instance(positions[-1])}")
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:

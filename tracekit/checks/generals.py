@@ -83,9 +83,9 @@ class Generals(Timeline):
             order = self.value("generals.order", at)
             verb = "commands" if self.named("generals.command")[at] else "obeys"
             column, what = (f"{names[self.peer[at]]} says", order) if heard[at] else ("does", f"{verb}: {order}")
-            table.add(at, names[self.process[at]], column, what)
+            table.add(at, names[self.process[at]], column, what, value=order)
         columns = [f"{name} says" for name in names]
-        return table.picture(f"What each loyal general heard{self.battle(positions[-1])}, and what he did", columns)
+        return table.picture(f"What each loyal general heard{self.battle(positions[-1])} and then did", columns)
 
     @cached_property
     def broken_assumptions(self) -> tuple[Statement, ...]:

@@ -189,7 +189,7 @@ class Machines(Timeline):
         for step in np.flatnonzero(own & isin(steps.index, indices))[:MAX_PICTURED]:
             at = steps.at[step]
             what = self.value("smr.state" if states and self.present("smr.state")[at] else "smr.command", at)
-            table.add(at, self.name(at), f"index {steps.index[step]}", what)
+            table.add(at, self.name(at), f"index {steps.index[step]}", what, value=what)
         title = f"{'States' if states else 'Commands applied'}, by index"
         return table.picture(title, [f"index {index}" for index in indices])
 

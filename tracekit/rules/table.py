@@ -26,10 +26,18 @@ class Table:
     def __init__(self, timeline: Timeline, positions: Sequence[int]) -> None:
         self.timeline, self.positions = timeline, set(positions)
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}
+        self.values: dict[str, str] = {}
 
-    def add(self, at: int | np.integer[Any], row: str, column: str, text: object, wrong: bool = True) -> None:
-        """Adds what the event `at` says to a cell. With ``wrong=False`` the event does not mark the cell."""
+    def add(
+        self, at: int | np.integer[Any], row: str, column: str, text: object, wrong: bool = True, value: object = None
+    ) -> None:
+        """Adds what the event `at` says to a cell. With ``wrong=False`` the event does not mark the cell.
+
+        value: the value that the text is about. Texts about the same value get the same colour.
+        """
         short = str(text) if len(str(text)) <= MAX_TEXT else f"{str(text)[:MAX_TEXT]}..."
+        if value is not None:
+            self.values[short] = str(value)
         wrong = bool(wrong) and int(at) in self.positions
         cell = self.rows.setdefault(row, {}).setdefault(
             column, {"text": short, "event": self.timeline.event(at), "wrong": wrong}
@@ -39,11 +47,11 @@ class Table:
         if wrong and not cell["wrong"]:
             cell |= {"event": self.timeline.event(at), "wrong": True}
 
-    def picture(self, title: str, columns: Iterable[str] = ()) -> Mapping[str, Any] | None:
+    def picture(self, title: str, columns: Iterable[str] = (), note: str = "") -> Mapping[str, Any] | None:
         """The table as plain JSON for `Violation.moment`, or None if it is empty.
 
         `columns` come first, and the others follow in the order in which they were filled. Marked rows and columns are
-        always kept.
+        always kept. `note` tells a newcomer how to read the table.
         """
         used = dict.fromkeys(column for cells in self.rows.values() for column in cells)
         kept = [column for column in dict.fromkeys((*columns, *used)) if column in used]
@@ -54,7 +62,12 @@ class Table:
         )
         if not kept:
             return None
-        return {"picture": "table", "title": title, "columns": kept, "rows": {name: self.rows[name] for name in rows}}
+        distinct = list(dict.fromkeys(self.values.values()))
+        return {
+            "picture": "table", "title": title, "note": note, "columns": kept,
+            "rows": {name: self.rows[name] for name in rows},
+            "colours": {text: distinct.index(value) for text, value in self.values.items()},
+        }  # fmt: skip
 
 
 def _limit(names: list[str], marked: set[str]) -> list[str]:

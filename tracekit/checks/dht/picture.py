@@ -26,7 +26,7 @@ def rings(ring: Ring, events: Sequence[int]) -> Mapping[str, Any] | None:
     """The data for `Violation.moment`.
 
     ``steps`` lists the nodes at each step, in ring order. ``mark`` is the position or key in question, and ``rank`` is
-    where it lies on the ring, or None if that is unknown.
+    where it lies on the ring, or None if that is unknown. ``key`` says whether the mark is a key.
     """
     asked, key = _last(ring, "dht.position", events), _last(ring, "dht.key", events)
     position = int(ring.rank("dht.position")[asked]) if asked >= 0 else -1
@@ -44,7 +44,8 @@ def rings(ring: Ring, events: Sequence[int]) -> Mapping[str, Any] | None:
         if asked >= 0
         else ""
     )
-    return {"picture": "ring", "steps": steps, "mark": label, "rank": position if position >= 0 else None}
+    rank = position if position >= 0 else None
+    return {"picture": "ring", "steps": steps, "mark": label, "key": key >= 0, "rank": rank}
 
 
 def _last(ring: Ring, column: str, events: Sequence[int]) -> int:

@@ -140,12 +140,11 @@ class Paxos(Timeline):
             ballots += here.ballot.tolist()
             for at, process, ballot, value in zip(here.at, here.process, here.ballot, here.value, strict=True):
                 what = "" if value < 0 or verb == "promises" else f" {self.value_name(value)}"
-                table.add(
-                    at, row or self.names[process], f"ballot {ballot}", (verb + what) if not row else what.strip()
-                )
-        return table.picture(
-            "Ballots: what was proposed, promised and accepted", [f"ballot {b}" for b in sorted(ballots)]
-        )
+                text = what.strip() if row else verb + what
+                table.add(at, row or self.names[process], f"ballot {ballot}", text, value=what or None)
+        note = "A value is chosen once a majority accepts it in one ballot. Later ballots must propose that value."
+        columns = [f"ballot {b}" for b in sorted(ballots)]
+        return table.picture("What was proposed, promised and accepted in each ballot", columns, note)
 
     # What events are about
 

@@ -292,8 +292,9 @@ class Pbft(Timeline):
                 name = f"{signer}, Byzantine" if signer in self.byzantine else signer
                 code = messages.digest[messages.at == one][0]
                 when = f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
-                table.add(one, name, phase, self.text_of(code) + when)
-        return table.picture(f"Sequence number {number}: what each replica signed and did, sooner or later", about)
+                table.add(one, name, phase, self.text_of(code) + when, value=code)
+        note = "The primary proposes a request (pre-prepare). Replicas vote on it twice (prepare, commit), then run it."
+        return table.picture(f"What each replica signed and did for sequence number {number}", about, note)
 
     def request(self, message: Messages) -> str:
         """Describes a request: ``write k1 4 (view 0, sequence number 5)``."""

@@ -29,7 +29,7 @@ def votes_in(
     table, term = Table(raft, positions), facts["term"]
     votes, leaders = votes[votes.term == term].by("voter"), raft.leaders[raft.leaders.term == term]
     for at, voter, candidate in zip(votes.at, votes.voter, votes.candidate, strict=True):
-        table.add(at, raft.names[voter], "votes for", raft.names[candidate])
+        table.add(at, raft.names[voter], "votes for", raft.names[candidate], value=candidate)
     for at in leaders.at:
         table.add(at, raft.name(at), "becomes", "leader")
     return table.picture(f"The election of term {term}, as recorded")

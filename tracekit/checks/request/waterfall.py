@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import numpy as np
 
 from tracekit.base.words import count, duration
-from tracekit.checks.request.path import Timed, critical_path
+from tracekit.checks.request.path import Share, Timed, critical_path
 from tracekit.checks.request.requests import Requests
 from tracekit.order.spans import SpanKind
 from tracekit.results import Violation
 
 MAX_BARS = 12
 """The most spans shown. Those that took longest are kept, together with their callers."""
+MAX_INTERVALS = 100
+"""The most intervals of self time that one bar shows. The longest are kept."""
 MAX_SPANS = 100_000
 """The most spans of one request that are examined."""
 MIN_ID_LENGTH = 16
@@ -47,6 +51,7 @@ def waterfall(r: Requests, root: int) -> Violation:
             "event": r.event(span), "process": r.process(span), "name": _label(r, span, root), "depth": depth[span],
             "start": shares[span].start - shares[root].start, "end": shares[span].end - shares[root].start,
             "own": shares[span].own, "failed": bool(r.failed[span]),
+            "working": _working(shares[span], [shares[c] for c in children.get(span, ()) if c in shares], shares[root]),
         }
         for span in shown
     ]  # fmt: skip
@@ -63,6 +68,14 @@ def waterfall(r: Requests, root: int) -> Violation:
         moment={"picture": "waterfall", "title": f"{r.name(root)}: {duration(took)}", "took": took, "spans": bars,
                 "others": len(order) - len(shown)},
     )  # fmt: skip
+
+
+def _working(span: Share, children: Sequence[Share], root: Share) -> list[list[int]]:
+    """The intervals in which a span waited for no child, counted from the start of the request."""
+    waits = sorted((child.start, child.end) for child in children if child.start < span.end)
+    starts, ends = [span.start, *(end for _, end in waits)], [*(start for start, _ in waits), span.end]
+    between = [[start - root.start, end - root.start] for start, end in zip(starts, ends, strict=True) if start < end]
+    return sorted(sorted(between, key=lambda pair: pair[0] - pair[1])[:MAX_INTERVALS])
 
 
 def _label(r: Requests, span: int, root: int) -> str:

@@ -12,12 +12,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
-from tracekit.base.words import count
+from tracekit.base.words import count, duration
 from tracekit.consistency.session_history import applies
 from tracekit.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.clocks import Readings
+from tracekit.order.episodes import episodes
+from tracekit.report.html.bands import fault_rows
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times
 from tracekit.vocabulary import vocabularies
@@ -31,6 +33,10 @@ MAX_POINTS = 400
 MAX_COLOURS = 8
 MAX_PROCESSES = 20
 MAX_PAIRS = 30
+MAX_BANDS = 100
+BAND_COLOURS = ("rgba(120, 120, 130, 0.2)", "rgba(215, 110, 40, 0.16)", "rgba(130, 90, 200, 0.16)")
+BAR_HEIGHT = 20
+"""Pixels per labelled row of a chart."""
 SECONDS = {"tickformat": "~s", "ticksuffix": "s"}
 """The format of an axis in seconds: ``20ms``, ``1.5s``."""
 
@@ -57,7 +63,44 @@ def latency(execution: Execution) -> Figure | None:
             name = str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
-    return _over_time("How long operations took", times, dots, SECONDS)
+    figure = _over_time("How long operations took (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots))
+    return figure.update_layout(shapes=_fault_bands(execution), showlegend=True)
+
+
+def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
+    """A logarithmic axis with round ticks. Latencies of zero are moved to its lower end, where they stay visible."""
+    heights = np.concatenate([trace["y"] for trace in dots])
+    least = float(heights[heights > 0].min(initial=heights.max()) or 1e-9)
+    for trace in dots:
+        trace["y"] = np.maximum(trace["y"], least / 2)
+    steps = (1,) if heights.max() > 300 * least else (1, 2, 5)
+    ticks_ns = [step * 10**power for power in range(13) for step in steps]
+    low, high = np.log10([least / 2.6, max(heights.max(), least) * 2.6])
+    ticks = {"tickvals": [ns / 1e9 for ns in ticks_ns], "ticktext": [duration(ns) for ns in ticks_ns]}
+    return {"type": "log", "range": [low, high], **ticks}
+
+
+def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
+    """A band for each of the longest faults, with one colour and one entry in the legend for each sort."""
+    times = execution.derive(Times)
+    spans = [
+        (start, end, e.state) for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
+        if (start := times.at(e.start)) is not None
+        and (end := times.end - times.origin if e.end is None else times.at(e.end)) is not None and start < end
+    ]  # fmt: skip
+    bands: list[dict[str, Any]] = []
+    sorts: list[str] = []
+    for start, end, state in sorted(spans, key=lambda span: span[0] - span[1])[:MAX_BANDS]:
+        first = state not in sorts
+        sorts += [state] if first else []
+        bands.append(
+            {
+                "type": "rect", "x0": start / 1e9, "x1": end / 1e9, "yref": "paper", "y0": 0, "y1": 1, "layer": "below",
+                "fillcolor": BAND_COLOURS[sorts.index(state) % len(BAND_COLOURS)], "line": {"width": 0},
+                "name": _label(state, 24), "legendgroup": _label(state, 24), "showlegend": first,
+            }
+        )  # fmt: skip
+    return bands
 
 
 def staleness(execution: Execution) -> Figure | None:
@@ -72,7 +115,7 @@ def staleness(execution: Execution) -> Figure | None:
     if not len(begun):
         return None
     dots = _dots(execution, begun, behind / 1e9, "stale reads")
-    return _over_time("Stale reads: how old their answers were, at least", times, [dots], SECONDS)
+    return _over_time("Stale reads: the minimum age of the value", times, [dots], SECONDS)
 
 
 def messages(execution: Execution) -> Figure | None:
@@ -102,8 +145,8 @@ def messages(execution: Execution) -> Figure | None:
     }  # fmt: skip
     ticks = {"tickvals": list(range(len(busy))), "ticktext": labels, "showgrid": False, "zeroline": False}
     return _figure(
-        "Messages received, from row to column", [cells], xaxis=ticks | {"side": "top"},
-        yaxis=ticks | {"autorange": "reversed"},
+        "Messages received, from row to column", [cells], xaxis=ticks, yaxis=ticks | {"autorange": "reversed"},
+        height=max(320, 120 + BAR_HEIGHT * len(busy)),
     )  # fmt: skip
 
 
@@ -134,7 +177,7 @@ def offsets(execution: Execution) -> Figure | None:
         for name, line in execution.derive(_clock_lines)
         if line.offset_ns[0] is not None and line.offset_ns[1] is not None
     ]
-    return _ranges("How far clocks were apart at the beginning: bounds", bounds, SECONDS)
+    return _ranges("Clock offset at the start (possible range)", bounds, SECONDS)
 
 
 def drift(execution: Execution) -> Figure | None:
@@ -144,7 +187,7 @@ def drift(execution: Execution) -> Figure | None:
         for name, line in execution.derive(_clock_lines)
         if line.rate[1] is not None
     ]
-    return _ranges("How much faster the second clock ran: bounds", bounds, {"ticksuffix": " ppm"})
+    return _ranges("Drift of the second clock (possible range)", bounds, {"ticksuffix": " ppm"})
 
 
 def _clock_lines(execution: Execution) -> list[tuple[str, Any]]:
@@ -163,11 +206,13 @@ def _ranges(title: str, bounds: list[tuple[str, float, float]], unit: dict[str, 
     bars = {
         "type": "bar", "orientation": "h", "base": low, "x": np.subtract(high, low), "y": list(range(len(names))),
         "hovertext": [f"{name}: {a:.3g} to {b:.3g}" for name, a, b in bounds], "hoverinfo": "text",
+        "marker": {"line": {"width": 2, "color": "rgb(30, 120, 220)"}},  # Otherwise a tight bound would be invisible.
     }  # fmt: skip
     return _figure(
         title,
         [bars],
-        xaxis=unit,
+        xaxis=unit | {"nticks": 6, "tickangle": 0},
+        height=90 + BAR_HEIGHT * max(len(names), 6),
         yaxis={"tickvals": list(range(len(names))), "ticktext": names, "autorange": "reversed"},
     )
 

@@ -12,26 +12,25 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import code_of, facts_of
-from tracekit.consistency import ladder
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import checks
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.divergence import Divergence
-from tracekit.report.finding import sentences
 from tracekit.report.headline import tally
+from tracekit.report.html import overview
+from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
 from tracekit.report.html.charts import charts
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
+from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
-from tracekit.report.terminal import causes_first, extent, measured
-from tracekit.results import CheckResult, Result, Verdict, Violation
-from tracekit.rules.check import Check
+from tracekit.report.terminal import causes_first, measured
+from tracekit.results import CheckResult, Result, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.schema import Kind
 
@@ -47,33 +46,6 @@ LISTED, SMALL_RUN, BUDGET_S = 100, 20_000, 2.0
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
-
-
-@immutable_value
-class Article:
-    """One finding: a violation, or a check without violations.
-
-    Attributes
-    ----------
-    id: its anchor in the page, such as ``raft.commit-current-term/1``.
-    number: the violation's number within its check, counted from 1.
-    """
-
-    id: str
-    check: CheckResult
-    about: Check | None
-    violation: Violation | None = None
-    number: int = 1
-
-    @property
-    def story(self) -> Violation | None:
-        """The violation to show, or else the first suspected one."""
-        return self.violation or next(iter(self.check.suspected), None)
-
-    @property
-    def sentences(self) -> tuple[str, str]:
-        """The sentence that says what happened, and the rest, which is usually the rule."""
-        return sentences(self.story.summary if self.story else self.about.summary if self.about else "")
 
 
 class Report:
@@ -122,6 +94,31 @@ class Report:
             a for a in self.articles if a.number == 1 and a.check.required is required and a.check.verdict == verdict
         ]
 
+    def consequences(self, check: CheckResult) -> list[Article]:
+        """The first article of each required check whose violation follows from this check's."""
+        return [a for a in self.having(Verdict.VIOLATED) if a.check.consequence_of == check.check]
+
+    def origin(self, check: CheckResult) -> Article | None:
+        """The first article of the check whose violation led to this check's."""
+        return next((a for a in self.articles if a.check.check == check.consequence_of and a.violation), None)
+
+    @property
+    def findings(self) -> list[tuple[Article, int]]:
+        """The violated required checks, each followed by its consequences, with their depth in that tree."""
+        violated = self.having(Verdict.VIOLATED)
+        names = {article.check.check for article in violated}
+        listed: dict[str, tuple[Article, int]] = {}
+
+        def add(article: Article, depth: int) -> None:
+            if article.id not in listed:
+                listed[article.id] = article, depth
+                for consequence in self.consequences(article.check):
+                    add(consequence, depth + 1)
+
+        for article in sorted(violated, key=lambda a: a.check.consequence_of in names):
+            add(article, 0)
+        return list(listed.values())
+
     @property
     def requests(self) -> dict[str, Article]:
         """The articles with a waterfall, by their name in the menu."""
@@ -134,8 +131,21 @@ class Report:
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether the page opens with the run itself, because nothing is violated or unknown."""
-        return self.result.verdict is Verdict.HOLDS or not self.result.required
+        """Whether the page opens with the run itself: nothing is violated, and either all holds or it has leaders."""
+        verdict = self.result.verdict
+        return (
+            verdict is Verdict.HOLDS or not self.result.required or (verdict is Verdict.UNKNOWN and bool(self.leaders))
+        )
+
+    @cached_property
+    def leaders(self) -> CheckResult | None:
+        """The measurement of who led when, if the run has leaders or elections."""
+        return next((check for check in self.result.checks if check.check == "timing.leaders" and check.facts), None)
+
+    @cached_property
+    def snapshot(self) -> Article | None:
+        """A correct snapshot to draw through the lanes of the run."""
+        return None if self.leaders else overview.first_snapshot(self.having(Verdict.HOLDS), self.execution)
 
     @cached_property
     def headline(self) -> str:
@@ -159,16 +169,14 @@ class Report:
         return measured(self.result)
 
     @property
-    def ladder(self) -> list[Article]:
-        """The consistency models that were decided, each before those that it implies."""
-        rungs = [a for a in self.articles if a.number == 1 and a.check.check in ladder.RELATED]
-        rungs = [a for a in rungs if a.check.verdict is not Verdict.NOT_APPLICABLE]
-        return sorted(rungs, key=lambda a: (-len(ladder.implied(a.check.check)), a.check.check))
+    def ladder(self) -> list[list[Article]]:
+        """The consistency models that were checked, in columns from strong to weak."""
+        return overview.ladder(self.articles)
 
     @property
-    def examined(self) -> str:
-        """How much the required checks examined."""
-        return extent(self.result.required)
+    def checked(self) -> list[overview.Checked]:
+        """The required checks that hold, by family."""
+        return overview.checked(self.having(Verdict.HOLDS))
 
     @cached_property
     def processes(self) -> list[dict[str, Any]]:
@@ -200,6 +208,7 @@ class Report:
         )
         columns = Columns(execution, part)
         findings = {article.id: _finding(article, columns) for article in self.articles}
+        findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
         named = [number for number in map(columns.of, asked) if number is not None]
@@ -213,7 +222,7 @@ class Report:
                 "end": times.end - times.origin,
             },
             "inferred": execution.happens_before.origin is not Origin.DECLARED,
-            "findings": {name: finding for name, finding in findings.items() if finding["steps"]},
+            "findings": {name: finding for name, finding in findings.items() if finding["steps"] or finding["moment"]},
             "phases": phases(columns),
             "holdings": holdings(columns),
             "faults": faults(columns),
@@ -222,13 +231,20 @@ class Report:
         }
         return data | {"events": columns.pack(named, size - len(str(data)))}
 
+    def _overview(self, columns: Columns) -> dict[str, Any]:
+        """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
+        if self.leaders:
+            return _drawn("holds", False, [], leaders_picture(self.leaders.facts, self.execution), columns)
+        return _finding(self.snapshot, columns) if self.snapshot else _drawn("holds", False, [], None, columns)
+
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
         row_of = self.execution.derive(Numbering).row_of
         return [(piece, k % 2 == 1 and row_of(piece) is not None) for k, piece in enumerate(EVENT.split(text))]
 
     def _named_events(self) -> list[str]:
-        named = [event.event for a in self.articles if a.story for event in a.story.events]
+        named = [step.event for a in self.articles for step, _ in a.steps]
+        named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
         named += [event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)]
         named += [event for check in self.result.checks for event, _ in _undecided_range(check.facts)]
         return named + ([step.event for step in self.compared[0].steps(self.compared[1])] if self.compared else [])
@@ -236,33 +252,37 @@ class Report:
 
 def _difference(divergence: Divergence, side: int, columns: Columns) -> dict[str, Any]:
     """The point where this run diverges from the other, in the form of a finding."""
-    steps = [{"event": columns.of(s.event), "label": plain(s.text), "message": None} for s in divergence.steps(side)]
-    moment = {"picture": "beginning", "cut": dict(divergence.common)}
-    return {"verdict": "differs", "required": False, "steps": steps, "moment": moment}
+    steps = list(divergence.steps(side))
+    marked = [(Step(s.event, s.text), "culprit" if k == len(steps) else "") for k, s in enumerate(steps, 1)]
+    return _drawn("differs", False, marked, {"picture": "beginning", "cut": dict(divergence.common)}, columns)
 
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
+    """What the diagram shows of an article: its story, or the events between which a search gave up."""
+    check, steps = article.check, article.steps
+    if article.story is None and check.verdict is Verdict.UNKNOWN:
+        steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
+    return _drawn(str(check.verdict), check.required, steps, article.story.moment if article.story else None, columns)
+
+
+def _drawn(
+    verdict: str, required: bool, steps: Sequence[tuple[Step, str]], moment: Mapping[str, Any] | None, columns: Columns
+) -> dict[str, Any]:
     """A finding with its steps as event numbers. Steps that are not on the page are left out."""
-    violation, steps = article.story, list[dict[str, Any]]()
-    for step in violation.steps if violation else ():
-        message = [columns.of(event) for event in step.message or ()]
-        steps.append(
+    shown, culprit = list[dict[str, Any]](), -1
+    for number, (step, role) in enumerate(steps, 1):
+        if (event := columns.of(step.event)) is None:
+            continue
+        culprit = len(shown) if role == "culprit" else culprit
+        message = [columns.of(end) for end in step.message or ()]
+        shown.append(
             {
-                "event": columns.of(step.event), "label": plain(step.text), "rival": step.rival,
-                "message": message if message and None not in message else None,
+                "event": event, "number": number, "label": plain(step.text), "wrong": role in ("culprit", "rival"),
+                "cause": role == "cause", "message": message if message and None not in message else None,
             }
         )  # fmt: skip
-    if violation is None and article.check.verdict is Verdict.UNKNOWN:
-        steps = [
-            {"event": columns.of(event), "label": text, "message": None}
-            for event, text in _undecided_range(article.check.facts)
-        ]
-    return {
-        "verdict": str(article.check.verdict),
-        "required": article.check.required,
-        "steps": [step for step in steps if step["event"] is not None],
-        "moment": _picture(violation.moment) if violation and violation.moment else None,
-    }
+    picture = _picture(moment) if moment else None
+    return {"verdict": verdict, "required": required, "steps": shown, "culprit": culprit, "moment": picture}
 
 
 def _picture(moment: Mapping[str, Any]) -> Any:

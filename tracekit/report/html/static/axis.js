@@ -101,10 +101,23 @@ export function orderAxis(events, steps = []) {
     x[i] = column;
     last[process[i]] = column;
   }
-  return fold(x, steps);
+  return new Axis("order", x, spread(x, fold(x, steps), steps));
 }
 
-/** @param {Float64Array} x @param {number[]} steps */
+/** Makes room on either side of each step, so that neighbouring steps can be told apart. @param {Float64Array} x @param {Fold[]} folds @param {number[]} steps */
+function spread(x, folds, steps) {
+  const columns = [...new Set(steps.map((event) => x[event]))].sort((a, b) => a - b);
+  if (columns.length < 2) return folds;
+  const room = (columns[columns.length - 1] - columns[0]) / Math.max(20, 3 * columns.length);
+  const moved = (/** @type {number} */ value) => {
+    const before = search(columns, value);
+    return value + room * (2 * before + Number(columns[before] === value));
+  };
+  for (let i = 0; i < x.length; i++) x[i] = moved(x[i]);
+  return folds.map((gap) => ({ ...gap, from: moved(gap.from), to: moved(gap.to) }));
+}
+
+/** Compresses the long gaps between steps, in place. @param {Float64Array} x @param {number[]} steps */
 function fold(x, steps) {
   const at = [...new Set(steps)].sort((a, b) => a - b).map((event) => x[event]);
   /** @type {Fold[]} */
@@ -121,5 +134,5 @@ function fold(x, steps) {
     saved += to - from - NARROW;
   }
   if (saved) for (; i < x.length; i++) x[i] -= saved;
-  return new Axis("order", x, folds);
+  return folds;
 }

@@ -25,7 +25,8 @@ export function drawPhases(s, phases) {
       if (begin >= s.right) break;
       const end = k + 1 < at.length ? Math.min(s.right, s.x(at[k + 1])) : s.right;
       if (end <= s.left || phase[k] < 0) continue;
-      pen.globalAlpha = leads[k] ? 0.42 : 0.12;
+      if (leads[k]) s.legend.add("leader");
+      pen.globalAlpha = leads[k] ? 0.36 : 0.1;
       pen.fillStyle = colours.phase(phase[k]);
       pen.fillRect(begin, lane.top + 2, end - begin, lane.height - 4);
       if (lane.height >= (leads[k] ? 15 : 26) && end - begin >= 34) named.push([`${leads[k] ? "leads " : ""}${phases.word} ${phase[k]}`, Boolean(leads[k]), begin, end, lane]);
@@ -58,6 +59,7 @@ export function drawHoldings(s, holdings) {
       const [before, edge] = painted[open[k]].get(lane) ?? [];
       const [from, to] = [Math.max(before === lock[k] ? edge : s.left, x(start[k])), Math.min(s.right, x(end[k]))];
       if (!lane || to <= from) continue;
+      s.legend.add("holding");
       pen.globalAlpha = open[k] ? 0.1 : 0.3;
       pen.fillStyle = colours.phase(colour.get(locks[lock[k]]) ?? 0);
       pen.fillRect(from, lane.top + 2, Math.max(1, to - from), lane.height - 4);
@@ -92,6 +94,7 @@ export function drawFaults(s, faults) {
   pen.fillStyle = colours.fault;
   for (const { fault, lane, begin, end } of seen) {
     const width = Math.max(1, end - begin - 1);
+    s.legend.add("fault");
     pen.globalAlpha = fault.kind === "crash" || fault.start === fault.end ? 0.35 : 0.16;
     pen.fillRect(begin, lane ? lane.top + 2 : -FAULT_ROW, width, lane ? lane.height - 4 : FAULT_ROW - 1);
     pen.globalAlpha = 0.05;

@@ -37,7 +37,7 @@ export async function drawCharts(packed, root, theme, open) {
   const [figures, Plotly] = [JSON.parse(await unpackedText(packed)), await plotly()];
   const axis = { gridcolor: theme.line, linecolor: theme.lineStrong, zerolinecolor: theme.lineStrong, automargin: true };
   const colorway = [theme.focus, theme.amber, theme.green, theme.pink, theme.olive, theme.indigo, theme.sky];
-  root.replaceChildren(...figures.map(() => el("div", { class: "chart" })));
+  root.replaceChildren(...figures.map((/** @type {any} */ { layout }) => el("div", { class: "chart", style: `height: ${layout.height ?? 320}px` })));
   for (const [k, { data, layout }] of figures.entries()) {
     for (const trace of data) trace.textfont = { color: theme.ink }; // inside bars, Plotly would choose black or white
     const node = /** @type {any} */ (root.children[k]);

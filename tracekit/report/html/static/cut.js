@@ -44,15 +44,26 @@ export function passes(scene, process, cut) {
   return at < lane.length ? (before + scene.x(lane[at])) / 2 : Math.max(before + 12, scene.right);
 }
 
+/** Keeps labels off the cut and the first messages that cross it, where possible. @param {any} scene @param {Cut} cut @param {ReturnType<typeof crossing>} messages */
+export function reserveCut(scene, cut, { inFlight, impossible }) {
+  const { events, labels } = scene;
+  for (const { process, top, height } of scene.lanes) if (cut[process] >= 0) labels.avoid(passes(scene, process, cut), top, passes(scene, process, cut), top + height);
+  for (const k of [...impossible, ...inFlight].slice(0, 20)) {
+    labels.avoid(...[events.sent[k], events.received[k]].flatMap((event) => [scene.x(event), scene.lane.get(events.process[event])?.wire ?? 0]));
+  }
+}
+
 /** @param {any} scene @param {Cut} cut @param {ReturnType<typeof crossing>} messages */
 export function drawCut(scene, cut, { inFlight, impossible }) {
   const { pen, colours, events, lanes } = scene;
   const within = (/** @type {number} */ x) => Math.min(scene.right + 4, Math.max(scene.left - 4, x));
+  scene.legend.add("cut");
+  if (inFlight.length) scene.legend.add("inFlight");
   pen.fillStyle = colours.focus;
   pen.globalAlpha = 0.09;
   for (const lane of lanes) if (cut[lane.process] >= 0) pen.fillRect(0, lane.top, within(passes(scene, lane.process, cut)), lane.height);
   pen.globalAlpha = 1;
-  for (const [messages, colour, width] of [[inFlight, colours.holds, 1.2], [impossible, colours.violated, 2.6]]) {
+  for (const [messages, colour, width] of [[inFlight, colours.holds, 1.8], [impossible, colours.violated, 2.6]]) {
     pen.strokeStyle = pen.fillStyle = colour;
     pen.lineWidth = width;
     for (const k of messages.slice(0, 2000)) {

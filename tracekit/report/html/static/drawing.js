@@ -2,7 +2,7 @@
 // Draws the visible part of a run: messages, operations and events, or their density.
 
 import { FAULT, INFO, INTERNAL, INVOKE, RECEIVE, SEND } from "./events.js";
-import { shortened } from "./dom.js";
+import { shortened, visible } from "./dom.js";
 import { relation } from "./order.js";
 import { storyMessages } from "./story.js";
 
@@ -10,12 +10,13 @@ import { storyMessages } from "./story.js";
  * @typedef {import("./events.js").Events} Events
  * @typedef {import("./layout.js").Lane} Lane
  * @typedef {import("./labels.js").Labels} Labels
- * @typedef {{event: number, label: string, rival?: boolean, message: [number, number] | null}} Step
+ * @typedef {{event: number, number: number, label: string, wrong: boolean, cause: boolean, message: [number, number] | null}} Step
  * @typedef {{pen: CanvasRenderingContext2D, events: Events, lanes: Lane[], lane: Map<number, Lane>, left: number, right: number,
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,
  *   spans: Map<number, [number, number]>, colours: import("./theme.js").Theme, labels: Labels, story: Step[],
  *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, gaps: import("./gaps.js").Gap[],
- *   drawn: (lane: Lane) => number[]}} Scene drawn: the events of a lane that are drawn one by one
+ *   drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
+ *   drawn: the events of a lane that are drawn one by one. Drawing adds the symbols that it uses to `legend`, and the operations to `bars`.
  */
 
 const TAU = 2 * Math.PI;
@@ -24,6 +25,7 @@ const TAU = 2 * Math.PI;
 export function drawDensity(s, axis, where) {
   const { pen, colours } = s;
   const step = 2;
+  s.legend.add("density");
   const bars = Math.ceil((s.right - s.left) / step);
   const width = (s.to - s.from) / bars;
   for (const lane of s.lanes) {
@@ -58,44 +60,55 @@ function operationsOf(s, lane) {
   return new Set(ends.map((event) => Math.min(event, partner.get(event) ?? event)));
 }
 
-/** Draws operations from invocation to response. One that has no room for its label is only a line. @param {Scene} s */
-export function drawOperations(s) {
+/**
+ * Lays out the operations from invocation to response: either those of the story, or the others. One of the others that has
+ * no room for its label is only a line.
+ * @param {Scene} s @param {boolean} strong @returns {{draw: () => void, labelled: Set<number>}}
+ */
+export function placeOperations(s, strong) {
   const { pen, colours, events } = s;
   const inStory = new Set(s.story.flatMap((step) => [step.event, events.partner.get(step.event)]));
-  const blamed = new Set(s.story.filter((step) => step.rival || step === s.story.at(-1)).map((step) => step.event));
-  const all = s.lanes.flatMap((lane) => [...operationsOf(s, lane)].map((begin) => ({ lane, begin, strong: inStory.has(begin) })));
-  const placed = all.sort((a, b) => Number(b.strong) - Number(a.strong)).map(({ lane, begin, strong }) => {
+  const blamed = new Set(s.story.filter((step) => step.wrong).map((step) => step.event));
+  const font = `${strong ? 700 : 400} ${strong ? 12.5 : 11.5}px ${colours.sans}`;
+  const quiet = !strong && s.story.length > 0;
+  pen.font = font;
+  const placed = s.lanes.flatMap((lane) => [...operationsOf(s, lane)].filter((begin) => inStory.has(begin) === strong).map((begin) => {
     const end = events.partner.get(begin) ?? begin;
     const open = begin === end || events.kind[end] === INFO;
     const x = Math.max(s.left - 8, s.x(begin));
     const width = Math.min(s.right + 8, open ? s.right + 8 : s.x(end)) - x;
     const [text, height] = [shortened(events.operation(begin), 60), Math.min(20, lane.height - 4)];
-    const font = `${strong ? 700 : 400} ${strong ? 12.5 : 11.5}px ${colours.sans}`;
-    pen.font = font;
     const wide = pen.measureText(text).width;
     const [above, below, inside] = [lane.middle - height / 2 - 14, lane.middle + height / 2 + 2, lane.middle - 6];
     /** @type {[number, number][]} */
     const places = wide + 16 < width ? [[x + (width - wide) / 2, inside], [x + 14, inside], [x + width - wide - 14, inside]] : [];
-    if (lane.height >= 40 || strong) places.push([x, above], [x, below], [x + width - wide, above], [x + width - wide, below]);
-    const place = s.labels.place([text], places, 12);
-    return { y: lane.middle, x, width, height: place ? height : 3, open, text, font, place, wrong: blamed.has(begin) || blamed.has(end) };
-  });
-  for (const { x, y, width, height, open, wrong } of placed.reverse()) {
-    pen.fillStyle = colours.select;
-    pen.strokeStyle = wrong ? s.broken : colours.lineStrong;
-    pen.lineWidth = wrong ? 2 : 1;
-    pen.setLineDash(open ? [4, 3] : []);
-    pen.beginPath();
-    pen.roundRect(x, y - height / 2, Math.max(3, width), height, 4);
-    if (!open) pen.fill();
-    pen.stroke();
-  }
-  pen.setLineDash([]);
-  for (const { text, font, place, wrong } of placed) {
-    pen.font = font;
-    pen.fillStyle = wrong ? s.broken : colours.ink;
-    if (place) pen.fillText(text, place[0], place[1] + 10);
-  }
+    if (strong || (lane.height >= 40 && !quiet)) places.push([x, above], [x, below], [x + width - wide, above], [x + width - wide, below]);
+    const place = s.labels.place([text], places, 12, false) ?? s.labels.place([text], places, 12);
+    if (strong) s.labels.avoid(x, lane.middle, x + width, lane.middle);
+    s.bars.push({ event: end, x, y: lane.middle, width });
+    s.legend.add(open ? "open" : "operation");
+    return { begin, end, y: lane.middle, x, width, height: place || strong ? height : 3, open, text, place, wrong: blamed.has(begin) || blamed.has(end) };
+  }));
+  const draw = () => {
+    pen.globalAlpha = quiet ? 0.55 : 1;
+    for (const { x, y, width, height, open, wrong } of placed) {
+      pen.fillStyle = colours.select;
+      pen.strokeStyle = wrong ? s.broken : colours.lineStrong;
+      pen.lineWidth = wrong ? 2 : 1;
+      pen.setLineDash(open ? [4, 3] : []);
+      pen.beginPath();
+      pen.roundRect(x, y - height / 2, Math.max(3, width), height, 4);
+      if (!open) pen.fill();
+      pen.stroke();
+    }
+    pen.setLineDash([]);
+    Object.assign(pen, { font, globalAlpha: 1 });
+    for (const { text, place, wrong } of placed) {
+      pen.fillStyle = wrong ? s.broken : quiet ? colours.muted : colours.ink;
+      if (place) pen.fillText(text, place[0], place[1] + 10);
+    }
+  };
+  return { draw, labelled: new Set(placed.filter(({ place }) => place).flatMap(({ begin, end }) => [begin, end])) };
 }
 
 /** Draws the messages to and from the drawn events, and highlights those of the story. @param {Scene} s @param {number} shown @param {boolean} inferred */
@@ -111,9 +124,11 @@ export function drawMessages(s, shown, inferred) {
     const [from, to] = ends.map((event) => s.lane.get(events.process[event]));
     if (!from || !to) return;
     const related = cone && ends.every((event) => relation(events, cone, event) !== "concurrent");
-    pen.strokeStyle = pen.fillStyle = !strong ? colours.muted : ends[0] > ends[1] ? s.broken : colours.ink; // a backward message means a cycle
+    const cause = s.story.some((step) => step.cause && ends.includes(step.event));
+    pen.strokeStyle = pen.fillStyle = !strong ? colours.muted : ends[0] > ends[1] ? s.broken : cause ? colours.cause : colours.ink; // a backward message means a cycle
+    s.legend.add(inferred ? "inferred" : "message");
     pen.lineWidth = strong ? 2.2 : 0.9;
-    pen.globalAlpha = strong ? 1 : cone ? (related ? 0.8 : 0.15) : s.story.length ? 0.4 : 0.65;
+    pen.globalAlpha = strong ? 1 : cone ? (related ? 0.8 : 0.15) : s.story.length ? 0.25 : shown > 260 ? 0.35 : 0.65;
     arrow(pen, s.x(ends[0]), from.wire, s.x(ends[1]), to.wire, strong || shown < 260, s.story.some((step) => step.event === ends[1]) ? 12 : 5);
   };
   pen.setLineDash(inferred ? [5, 3] : []);
@@ -170,8 +185,7 @@ export function drawEvents(s, shown) {
   const { pen, colours, events } = s;
   const radius = shown < 150 ? 3.5 : shown < 700 ? 2.5 : 1.6;
   const labelled = shown < 420;
-  const inStory = new Set(s.story.map((step) => step.event));
-  const crowded = shown > (s.right - s.left) / (inStory.size ? 15 : 7); // labels would hide the arrows and the story
+  const named = !s.story.length && shown <= (s.right - s.left) / 12; // otherwise labels would hide the arrows or the story
   /** @type {[number, Lane][]} */
   const words = [];
   for (const lane of s.lanes) {
@@ -181,12 +195,13 @@ export function drawEvents(s, shown) {
       const kind = events.kind[event];
       const y = kind >= INVOKE && kind <= INFO ? lane.middle : lane.wire;
       const how = s.cone ? relation(events, s.cone, event) : null;
-      pen.globalAlpha = how === "concurrent" || (s.found && !s.found.has(event)) ? 0.3 : 1;
+      pen.globalAlpha = how === "concurrent" || (s.found && !s.found.has(event)) ? 0.3 : s.story.length && !how && !s.found ? 0.55 : 1;
       pen.fillStyle = s.found?.has(event) ? colours.focus : how === "past" ? colours.past : how === "future" ? colours.future : colours.muted;
       pen.strokeStyle = pen.fillStyle;
       pen.beginPath();
       pen.arc(x, y, s.found?.has(event) ? radius + 2 : radius, 0, TAU);
       pen.fill();
+      s.legend.add(kind === RECEIVE && radius > 3 ? "receive" : "event");
       if (kind === RECEIVE && radius > 3) {
         pen.fillStyle = colours.panel;
         pen.beginPath();
@@ -194,10 +209,11 @@ export function drawEvents(s, shown) {
         pen.fill();
       }
       if (events.marks.lost.has(event) && labelled) {
+        s.legend.add("lost");
         cross(pen, x + 9, y + 9, colours.muted);
         s.labels.take({ x: x + 5, y: y + 5, width: 8, height: 8 });
       }
-      if (labelled && !crowded && !inStory.has(event) && lane.height > 24 && !(kind >= INVOKE && kind <= INFO)) words.push([event, lane]);
+      if (named && lane.height > 24 && !events.partner.has(event)) words.push([event, lane]);
     }
   }
   pen.globalAlpha = 1;
@@ -210,17 +226,34 @@ function nameEvents(s, named) {
   // Local actions are more informative than messages, so they are labelled first.
   named.sort(([a], [b]) => Number(isMessage(events, a)) - Number(isMessage(events, b)));
   pen.font = `10.5px ${colours.sans}`;
-  pen.fillStyle = colours.muted;
   for (const [event, lane] of named) {
-    const [text, x] = [shortened(events.label(event), 48), s.x(event)];
+    const [text, x] = [visible(events.label(event).slice(0, 200)), s.x(event)];
     const width = pen.measureText(text).width;
     const left = x + 3 + width <= s.right ? x + 3 : x - 3 - width;
     const tops = lane.wire > lane.middle ? [lane.wire + 8] : [lane.wire - 19, lane.wire + 8];
-    const place = left >= s.left && s.labels.place([text], tops.map((top) => [left, top]), 11);
+    const place = left >= s.left && text.length <= 48 && s.labels.place([text], tops.map((top) => [left, top]), 11);
     if (!place) continue;
-    s.labels.outlined([text], place, 11, colours.panel);
+    s.labels.backed([text], place, 11, colours.muted, colours.panel);
     pen.fillRect(x - 0.35, place[1] < lane.wire ? place[1] + 1 : lane.wire + 4, 0.7, 14);
   }
+}
+
+/** Describes the event under the pointer, on top of everything else. @param {Scene} s @param {number} event */
+export function drawTooltip(s, event) {
+  const { pen, colours, events } = s;
+  const lane = event >= 0 && s.lane.get(events.process[event]);
+  if (!lane) return;
+  pen.font = `12px ${colours.sans}`;
+  const lines = s.labels.wrapped(shortened(events.partner.has(event) ? events.operation(event) : events.words(event), 300), Math.min(260, 0.7 * (s.right - s.left)), 4);
+  const [width, height] = [12 + Math.max(...lines.map((line) => pen.measureText(line).width)), 8 + 15 * lines.length];
+  const x = Math.max(s.left, Math.min(s.right - width, s.x(event) - width / 2));
+  const y = lane.middle - 15 - height >= 0 ? lane.middle - 15 - height : lane.wire + 15;
+  pen.fillStyle = colours.ink;
+  pen.beginPath();
+  pen.roundRect(x, y, width, height, 5);
+  pen.fill();
+  pen.fillStyle = colours.panel;
+  lines.forEach((line, k) => pen.fillText(line, x + 6, y + 16 + 15 * k));
 }
 
 /** @param {Events} events @param {number} event */
@@ -246,6 +279,7 @@ function cross(pen, x, y, colour) {
 export function drawCone(s, path) {
   const { pen, colours, events, cone } = s;
   if (!cone) return;
+  s.legend.add("past").add("future");
   for (const lane of s.lanes) {
     const own = events.lanes[lane.process];
     if (!own.length || events.kind[own[0]] === FAULT) continue;

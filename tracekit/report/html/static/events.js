@@ -193,15 +193,17 @@ export class Events {
     const other = this.partner.get(event) ?? event;
     const [begin, end] = [Math.min(event, other), Math.max(event, other)];
     const part = (/** @type {string} */ field) => this.value(field, begin) ?? this.value(field, end);
-    const argument = this.value("value", begin);
+    const given = this.kind[begin] === INVOKE ? this.value("value", begin) : null;
+    const argument = given === "null" ? null : given;
     const result = this.value("value", end);
-    const what = [part("f") || "call", part("key"), this.kind[begin] === INVOKE ? argument : null].filter((text) => text !== null);
+    const what = [part("f") || "call", part("key"), argument].filter((text) => text !== null);
     const outcome = this.kind[end];
     if (outcome === FAIL) return `${what.join(" ")} failed`;
     if (outcome !== OK) return `${what.join(" ")} ?`;
     const unread = !this.fields.has("value") && [...this.packed.omitted, ...this.packed.fields.map((/** @type {any} */ field) => field.name)].includes("value");
     if (unread || part("f") === "txn") return what.join(" ");
     if (result === null || result === "null") return argument === null ? `${what.join(" ")} → nil` : what.join(" ");
+    if (this.kind[begin] !== INVOKE) return `${what.join(" ")}: ${result}`; // without the call, the value may be either its argument or its result
     return result === argument ? what.join(" ") : `${what.join(" ")} → ${result}`;
   }
 }

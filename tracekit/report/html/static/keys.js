@@ -55,5 +55,6 @@ export function press(key, report, switchTheme) {
   const action = key.shiftKey && WALKS[key.key] ? () => report.walk(...WALKS[key.key]) : actions[key.key];
   if (!action) return;
   key.preventDefault();
+  if ("+-,.wtx".includes(key.key) || (key.shiftKey && WALKS[key.key])) report.showLanes(true);
   action();
 }

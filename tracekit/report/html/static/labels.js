@@ -10,11 +10,27 @@ export class Labels {
     this.bounds = bounds;
     /** @type {Box[]} */
     this.taken = [];
+    /** Lines that labels should not cross, each as x1, y1, x2, y2. @type {number[][]} */
+    this.lines = [];
   }
 
   /** @param {Box} box */
   take(box) {
     this.taken.push(box);
+  }
+
+  /** @param {...number} line x1, y1, x2, y2 */
+  avoid(...line) {
+    this.lines.push(line);
+  }
+
+  /** Whether a line passes through a box. @param {Box} box */
+  crossed({ x, y, width, height }) {
+    return this.lines.some(([x1, y1, x2, y2]) => {
+      if (Math.max(x1, x2) < x || Math.min(x1, x2) > x + width || Math.max(y1, y2) < y || Math.min(y1, y2) > y + height) return false;
+      const sides = [x - 3, x + width + 3].flatMap((a) => [y, y + height].map((b) => Math.sign((x2 - x1) * (b - y1) - (y2 - y1) * (a - x1))));
+      return sides.some((side) => side !== sides[0]);
+    });
   }
 
   /** @param {Box} box */
@@ -35,22 +51,24 @@ export class Labels {
     return place !== null;
   }
 
-  /** Writes lines with an outline, so that they stay readable over arrows. @param {string[]} lines @param {[number, number]} place @param {number} size @param {string} rim its colour */
-  outlined(lines, [x, y], size, rim) {
+  /** Writes lines on a plain background, so that they stay readable over arrows. @param {string[]} lines @param {[number, number]} place @param {number} size @param {string} ink @param {string} paper */
+  backed(lines, [x, y], size, ink, paper) {
     const { pen } = this;
-    Object.assign(pen, { lineWidth: size / 4, lineJoin: "round", strokeStyle: rim, globalAlpha: size > 12 ? 0.8 : 0.4 });
-    lines.forEach((line, k) => pen.strokeText(line, x, y + size * (k + 0.8)));
-    pen.globalAlpha = 1;
+    Object.assign(pen, { fillStyle: paper, globalAlpha: 0.85 });
+    pen.beginPath();
+    pen.roundRect(x - 2, y, Math.max(...lines.map((line) => pen.measureText(line).width)) + 4, size * lines.length, 3);
+    pen.fill();
+    Object.assign(pen, { fillStyle: ink, globalAlpha: 1 });
     lines.forEach((line, k) => pen.fillText(line, x, y + size * (k + 0.8)));
   }
 
-  /** Reserves the first free position without writing anything. @param {string[]} lines @param {[number, number][]} places @param {number} size @returns {[number, number] | null} */
-  place(lines, places, size) {
+  /** Reserves the first free position without writing anything. @param {string[]} lines @param {[number, number][]} places @param {number} size @param {boolean} overLines @returns {[number, number] | null} */
+  place(lines, places, size, overLines = true) {
     const width = Math.max(...lines.map((line) => this.pen.measureText(line).width));
     for (const [left, top] of places) {
       const x = Math.min(Math.max(left, this.bounds.x), this.bounds.x + this.bounds.width - width);
       const box = { x, y: top, width, height: size * lines.length };
-      if (!this.free(box)) continue;
+      if (!this.free(box) || (!overLines && this.crossed(box))) continue;
       this.take({ ...box, x: x - 3, width: width + 6 });
       return [x, top];
     }

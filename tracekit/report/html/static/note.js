@@ -4,14 +4,12 @@
 import { el, number, plural } from "./dom.js";
 
 /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {string} served how to load more events; empty without a server */
-export function note({ events, inferred, faults, show }, viewport, served) {
+export function note({ events, faults, show }, viewport, served) {
   if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part)), " Drag the cut at a process; with Shift all of it."];
   const [first, last] = viewport.seen();
   const total = events.place(events.count);
   /** @type {any[]} */
   const parts = [`${number(total && Math.max(0, events.place(last) - events.place(first) + 1))} of ${plural(total, "event")}`];
-  if (inferred && events.sent.length) parts.push(" · dashed: inferred, no message id is recorded");
-  if (events.marks.lost.size && viewport.scene?.shown < 420) parts.push(" · × never received");
   if (faults.omitted) parts.push(` · the last ${plural(faults.omitted, "fault event")} are not drawn`);
   if (served && !events.complete(first, last)) parts.push(` · ${served}`);
   if (!served && events.part) {

@@ -5,6 +5,7 @@ import { drawCharts } from "./charts.js";
 import { cutOf } from "./cut.js";
 import { button, el, number, plural } from "./dom.js";
 import { search } from "./events.js";
+import { legend } from "./legend.js";
 import { firstInView, listing } from "./listing.js";
 import { Minimap } from "./minimap.js";
 import { note } from "./note.js";
@@ -44,6 +45,8 @@ export class Report {
   given = "";
   /** The events that the log lists. */
   listed = "";
+  /** Whether the lanes are shown in place of a picture of the same events. */
+  lanesChosen = false;
 
   /** @param {any} data @param {HTMLElement} root @param {Record<string, (moment: any, data: any) => Node>} pictures @param {() => void} changed
    * @param {number} served how many consecutive events the server provides; 0 without a server */
@@ -72,7 +75,9 @@ export class Report {
       this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "save the lanes" }),
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "save the lanes" }),
       button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "those in view, as a trace for tracekit" }), this.note);
-    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.tools);
+    this.tabs = el("div", { class: "tabs" });
+    this.legend = el("div", {});
+    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend, this.tools);
     this.strip = el("footer", { class: "strip" });
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     root.append(this.strip);
@@ -84,6 +89,7 @@ export class Report {
       this.run = await openRun(this.data);
       this.viewport = new Viewport(this.run, { moved: () => this.#moved(), pointed: (event) => this.point(event), chosen: (event, second) => this.choose(event, second) });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
+      this.minimap.root.addEventListener("pointerdown", () => this.showLanes(true), { capture: true });
       await pause();
       this.stage.prepend(this.viewport.root);
       this.strip.replaceChildren(this.minimap.caption, this.minimap.root, el("p", { class: "keys muted" }, ["n p", "← →", "/", "f", "?"].map((key, k) =>
@@ -145,10 +151,10 @@ export class Report {
     else this.#annotate();
   }
 
-  /** Lists the events in view, unless a story is shown. Unchanged lines keep the focus. */
+  /** Lists the events in view, unless a story or the list of checks is shown. Unchanged lines keep the focus. */
   #list() {
     const { run: { events }, viewport } = /** @type {any} */ (this);
-    const listed = viewport.story.length && !viewport.found ? [] : firstInView(viewport);
+    const listed = viewport.found || !(viewport.story.length || this.article.querySelector(".checked")) ? firstInView(viewport) : [];
     const lines = listed.map((event) => events.name(event) + events.words(event)).join();
     if (lines !== this.listed) this.log.replaceChildren(...(listed.length ? listing(events, listed, Boolean(viewport.found), (name) => this.#pick(name)) : []));
     this.listed = lines;
@@ -172,7 +178,7 @@ export class Report {
   /** Moves the diagram, the finding's picture and the event details into the open article. */
   #place() {
     const side = this.article.querySelector(".side");
-    this.article.querySelector(".body")?.prepend(this.stage, this.picture);
+    this.article.querySelector(".body")?.prepend(this.tabs, this.stage, this.picture);
     side?.append(this.details, this.log);
     this.article.scrollTop = 0;
   }
@@ -184,11 +190,11 @@ export class Report {
     if (place) await drawCharts(this.data.charts, place, this.run.theme, (event) => { location.hash = `#${run?.id}?e=${encodeURIComponent(event)}`; });
   }
 
-  /** Gives the lanes the height that the picture below them leaves free. */
+  /** Gives the lanes the height that the rest of the article leaves free. */
   #resize() {
     const { viewport, article, picture } = /** @type {any} */ (this);
-    const head = article.querySelector(".head").offsetHeight;
-    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - head - picture.offsetHeight - (article.querySelector(".forks")?.offsetHeight ?? 0) - 110 : 0.5 * innerHeight;
+    const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
+    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 125 : 0.55 * innerHeight;
     const least = Math.min(400, 150 + 32 * this.run.shown.length);
     viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
@@ -196,12 +202,13 @@ export class Report {
   /** @param {URLSearchParams} view */
   #show(view) {
     const { run, viewport } = /** @type {any} */ (this);
-    this.finding = run.findings[this.article.id] || { steps: [], moment: null, verdict: "" };
+    this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     viewport.setCut(null);
-    this.#draw(this.finding.steps.length - 1);
+    this.lanesChosen = view.has("tab") ? view.get("tab") === "lanes" : this.#hasCause() || (view.has("e") && !view.has("w"));
+    this.#draw(this.finding.culprit);
     this.#resize();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const chosen = run.events.find(view.get("e") || "");
@@ -214,12 +221,31 @@ export class Report {
     this.#listen();
     this.goTo((parseInt(view.get("step") || "", 10) || 0) - 1, false);
     viewport.paint();
+    this.#annotate();
     this.minimap?.paint();
     document.documentElement.dataset.ready = this.article.id;
   }
 
+  /** Only the lanes show what servers did, so they come first if the story has a cause. */
+  #hasCause() {
+    return this.finding.steps.some((/** @type {any} */ step) => step.cause);
+  }
+
+  /** Chooses between the lanes and a picture of the same events. @param {boolean} chosen */
+  showLanes(chosen) {
+    const { viewport } = this;
+    if (!viewport || this.tabs.hidden || chosen === this.lanesChosen) return;
+    this.lanesChosen = chosen;
+    this.goTo(this.step, false);
+    this.#resize();
+    viewport.show(viewport.window[0], viewport.window[1]);
+    viewport.paint();
+    this.changed();
+  }
+
   #listen() {
-    this.items = /** @type {HTMLElement[]} */ ([...this.article.querySelectorAll(".story li")]);
+    this.items = /** @type {HTMLElement[]} */ ([...this.article.querySelectorAll(".story li")])
+      .filter((_, k) => this.finding.steps.some((/** @type {any} */ step) => step.number === k + 1));
     this.items.forEach((item, k) => {
       item.tabIndex = 0;
       item.onclick = () => this.goTo(this.step === k ? -1 : k);
@@ -232,19 +258,33 @@ export class Report {
     const { run, finding } = this;
     const draw = finding.moment && this.pictures[finding.moment.picture];
     const story = finding.steps.map((/** @type {any} */ each) => each.event);
-    const data = { step, story, width: this.stage.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
+    const stepOf = (/** @type {string} */ name) => { // a step may be either end of its operation
+      const event = run.events.find(name);
+      return event < 0 ? -1 : story.findLastIndex((/** @type {number} */ each) => each === event || each === run.events.partner.get(event));
+    };
+    const data = { step, story, steps: finding.steps, stepOf, proven: finding.verdict !== "unknown", width: this.stage.parentElement?.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
       choose: (/** @type {string} */ name) => this.#pick(name),
+      reveal: (/** @type {string} */ name) => {
+        this.showLanes(true);
+        if (run.events.find(name) >= 0) this.viewport?.around(run.events.find(name));
+        this.#pick(name);
+      },
       setCut: (/** @type {Record<string, number>} */ cut, /** @type {string[]} */ ignored) => {
         this.viewport?.setCut(cutOf(run.events, cut), new Set(ignored.map((name) => run.events.find(name))));
         this.given = this.viewport?.cut?.join() ?? "";
         return this.viewport?.crossing;
       } };
     this.given = "";
-    this.picture.dataset.verdict = finding.verdict;
     this.picture.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
+    const tab = this.picture.firstElementChild?.getAttribute("data-tab"); // a picture with a tab replaces the lanes
+    this.tabs.hidden = !tab;
+    this.stage.hidden = Boolean(tab) && !this.lanesChosen;
+    this.picture.hidden = Boolean(tab) && this.lanesChosen;
+    if (this.tabs.firstChild?.textContent !== tab) this.tabs.replaceChildren(button(tab, () => this.showLanes(false)), button("All processes", () => this.showLanes(true)));
+    [...this.tabs.children].forEach((each, k) => each.setAttribute("aria-pressed", String(Boolean(k) === this.lanesChosen)));
   }
 
-  /** Selects a step of the story. With -1 none is selected, and the picture shows the last. @param {number} step @param {boolean} announce update the URL and scroll the step into view */
+  /** Selects a step of the story. With -1 none is selected, and the picture shows the one that breaks the rule. @param {number} step @param {boolean} announce update the URL and scroll the step into view */
   goTo(step, announce = true) {
     if (!this.finding) return;
     const { steps } = this.finding;
@@ -252,10 +292,10 @@ export class Report {
     const { viewport } = /** @type {any} */ (this);
     viewport.current = this.step;
     this.items?.forEach((item, k) => item.classList.toggle("current", k === this.step));
-    this.#draw(this.step < 0 ? steps.length - 1 : this.step);
+    this.#draw(this.step < 0 ? this.finding.culprit : this.step);
     if (this.step >= 0 && announce) {
       viewport.reveal(steps[this.step].event);
-      this.items?.[this.step].scrollIntoView({ block: "nearest" });
+      this.items?.[this.step]?.scrollIntoView({ block: "nearest" });
     }
     this.point(-1);
     if (announce) this.changed();
@@ -266,12 +306,12 @@ export class Report {
     const { viewport, run, finding } = /** @type {any} */ (this);
     if (!run || !finding) return;
     const { steps } = finding;
-    const step = steps[this.step < 0 ? steps.length - 1 : this.step];
+    const step = steps[this.step < 0 ? finding.culprit : this.step];
     const shown = event >= 0 ? event : this.cone ? this.cone.event : step ? step.event : -1;
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded; click it to see its past and future."));
+      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded. Click it to see its past and future."));
     }
   }
 
@@ -286,6 +326,7 @@ export class Report {
     viewport.select(this.cone, this.second);
     if (event >= 0) viewport.reveal(event);
     this.point(-1);
+    requestAnimationFrame(() => this.#annotate());
     this.changed();
   }
 
@@ -294,7 +335,7 @@ export class Report {
     const { run, viewport, finding } = this;
     if (!run || !viewport?.scene) return;
     const { events } = run;
-    const from = this.cone?.event ?? finding.steps.at(-1)?.event ?? viewport.seen()[0];
+    const from = this.cone?.event ?? finding.steps[finding.culprit]?.event ?? viewport.seen()[0];
     const lanes = viewport.scene.lanes.map((/** @type {any} */ lane) => lane.process);
     const own = events.lanes[lanes[lanes.indexOf(events.process[from]) + across]];
     if (!own?.length) return;
@@ -331,6 +372,7 @@ export class Report {
   #annotate() {
     const { viewport, run } = /** @type {any} */ (this);
     const hidden = viewport.scene?.hidden;
+    this.legend.replaceChildren(legend(viewport.scene?.legend ?? [], this.finding?.verdict === "unknown" ? { wrong: "may break the rule" } : {}));
     this.picture.style.visibility = this.given && this.given !== viewport.cut?.join() ? "hidden" : "";
     const toggle = () => {
       viewport.all = !viewport.all;
@@ -354,6 +396,7 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     if (!run) return "";
     const { found, problem } = find(run.events, query);
+    if (found.length) this.showLanes(true);
     viewport.found = query.trim() ? new Set(found) : null;
     viewport.draw();
     this.#list();
@@ -377,6 +420,7 @@ export class Report {
     if (this.step >= 0) view.set("step", String(this.step + 1));
     if (this.cone) view.set("e", run.events.name(this.cone.event));
     if (this.second >= 0) view.set("and", run.events.name(this.second));
+    if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
     if (viewport.axisName === "time") view.set("axis", "time");
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
     if (run.events.count) view.set("w", viewport.seen().map((/** @type {number} */ event) => run.events.name(event)).join("~"));

@@ -9,8 +9,8 @@ import { theme } from "./theme.js";
 export async function openRun(data) {
   const events = await Events.open(data.events, data.processes);
   await pause();
-  const marks = Object.entries(data.findings).filter(([, finding]) => ["violated", "unknown", "differs"].includes(finding.verdict))
-    .map(([id, { steps, verdict, required }]) => ({ id, event: steps.at(-1).event, colour: required ? verdict : "muted" }));
+  const marks = Object.entries(data.findings).filter(([, finding]) => finding.steps.length && ["violated", "unknown", "differs"].includes(finding.verdict))
+    .map(([id, { steps, culprit, verdict, required }]) => ({ id, event: steps.at(culprit).event, colour: required ? verdict : "muted" }));
   // Faults are drawn as bands across all lanes, so the process that injects them needs no lane.
   const shown = [...events.processes.keys()].filter((p) => !events.lanes[p].length || events.kind[events.lanes[p][0]] !== FAULT);
   if (shown.every((p) => /^\d+$/.test(events.processes[p]))) shown.sort((p, q) => Number(events.processes[p]) - Number(events.processes[q]));

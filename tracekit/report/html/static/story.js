@@ -2,8 +2,11 @@
 // Draws the steps of a story in the lanes: their numbers, their labels, and the messages between them.
 
 import { visible } from "./dom.js";
+import { FAULT } from "./events.js";
 
-/** @typedef {import("./drawing.js").Scene} Scene */
+/** @typedef {import("./drawing.js").Scene} Scene @typedef {import("./drawing.js").Step} Step */
+
+const LINE = 14;
 
 /** The send and receive of each message that links two steps or that a step receives. @param {Pick<Scene, "story" | "events">} s @returns {number[][]} */
 export function storyMessages({ story, events: { arrival, sent } }) {
@@ -11,11 +14,9 @@ export function storyMessages({ story, events: { arrival, sent } }) {
   return [...new Map(all.map((ends) => [ends.join(), ends])).values()];
 }
 
-/** Whether bold arrows reach a step only from above, where they would cross its label. @param {Scene} s @param {number} x @param {number} y */
-function reachedFromAbove(s, x, y) {
-  const arrows = storyMessages(s).map((ends) => ends.map((event) => [s.x(event), s.lane.get(s.events.process[event])?.wire ?? y]));
-  const others = arrows.flatMap(([a, b]) => [[a, b], [b, a]]).filter(([near]) => near[1] === y && Math.abs(near[0] - x) < 80);
-  return others.length > 0 && others.every(([, far]) => far[1] < y);
+/** @param {Scene} s @param {Step} step */
+export function colourOf(s, step) {
+  return step.wrong ? s.broken : step.cause ? s.colours.cause : s.colours.ink;
 }
 
 /** The positions of the step numbers, shifted sideways where they would overlap. @param {Scene} s @returns {[number, number][]} */
@@ -24,7 +25,8 @@ export function stepPlaces(s) {
   const placed = [];
   for (const step of s.story) {
     const lane = s.lane.get(s.events.process[step.event]);
-    const place = /** @type {[number, number]} */ ([s.x(step.event), lane ? (s.events.partner.has(step.event) ? lane.middle : lane.wire) : -100]);
+    const fault = s.events.kind[step.event] === FAULT; // it has no lane, and sits on the row of faults
+    const place = /** @type {[number, number]} */ ([s.x(step.event), lane ? (s.events.partner.has(step.event) ? lane.middle : lane.wire) : fault ? 10 : -100]);
     while (placed.some(([x, y]) => Math.abs(x - place[0]) < 19 && Math.abs(y - place[1]) < 16)) place[0] += 5;
     placed.push(place);
   }
@@ -36,10 +38,10 @@ export function drawSteps(s, current) {
   const { pen, colours } = s;
   stepPlaces(s).forEach(([x, y], k) => {
     if (x < s.left - 8 || x > s.right + 8 || y < 0) return;
-    const wrong = s.story[k].rival || k === s.story.length - 1;
+    s.legend.add(s.story[k].wrong ? "wrong" : s.story[k].cause ? "cause" : "step");
     pen.beginPath();
     pen.arc(x, y, 9.5, 0, 2 * Math.PI);
-    pen.fillStyle = wrong ? s.broken : colours.ink;
+    pen.fillStyle = colourOf(s, s.story[k]);
     pen.fill();
     pen.lineWidth = k === current ? 3 : 1.5;
     pen.strokeStyle = k === current ? colours.focus : colours.panel;
@@ -47,34 +49,65 @@ export function drawSteps(s, current) {
     pen.fillStyle = colours.panel;
     pen.font = `700 11.5px ${colours.sans}`;
     pen.textAlign = "center";
-    pen.fillText(String(k + 1), x, y + 4);
+    pen.fillText(String(s.story[k].number), x, y + 4);
     pen.textAlign = "left";
   });
 }
 
-/** Reserves room for the steps' labels before anything else, and returns a function that draws them over the messages. @param {Scene} s @returns {() => void} */
-export function placeSteps(s) {
+/** Keeps labels off the step numbers and, where possible, off the story's arrows. @param {Scene} s */
+export function reserveSteps(s) {
+  for (const [x, y] of stepPlaces(s)) s.labels.take({ x: x - 11, y: y - 11, width: 22, height: 22 });
+  for (const ends of storyMessages(s)) {
+    const [from, to] = ends.map((event) => s.lane.get(s.events.process[event]));
+    if (from && to) s.labels.avoid(s.x(ends[0]), from.wire, s.x(ends[1]), to.wire);
+  }
+}
+
+/**
+ * Reserves room for the steps' labels, and returns a function that draws them over the messages.
+ * @param {Scene} s @param {Set<number>} labelled events whose operation already has a label @returns {() => void}
+ */
+export function placeSteps(s, labelled) {
   const { pen, colours, labels } = s;
-  const places = stepPlaces(s);
-  /** @type {(() => void)[]} */
-  const writing = [];
-  for (const [x, y] of places) labels.take({ x: x - 11, y: y - 11, width: 22, height: 22 });
-  [...places.entries()].reverse().forEach(([k, [x, y]]) => { // the last step chooses first
-    if (x < s.left || x > s.right || y < 0 || s.events.partner.has(s.story[k].event)) return; // an operation has its own label
-    const wrong = s.story[k].rival || k === s.story.length - 1;
-    const font = `${wrong ? 700 : 600} 12px ${colours.sans}`;
-    pen.font = font;
-    const lines = labels.wrapped(visible(s.story[k].label), 170, 2);
-    const width = Math.max(...lines.map((line) => pen.measureText(line).width));
-    const sides = [y - 14 - 14 * lines.length, y + 13];
-    const [best, other] = reachedFromAbove(s, x, y) ? sides.reverse() : sides;
-    const place = labels.place(lines, [[x - width / 2, best], [x - width / 2, other], [x - 8, best], [x + 8 - width, best], [x - 8, other], [x + 8 - width, other],
-      [x + 14, y - 7 * lines.length], [x - 14 - width, y - 7 * lines.length]], 14);
-    if (place) writing.push(() => {
-      pen.font = font;
-      pen.fillStyle = wrong ? s.broken : colours.ink;
-      labels.outlined(lines, place, 14, colours.panel);
-    });
+  const steps = stepPlaces(s).map(([x, y], k) => ({ x, y, step: s.story[k] }))
+    .filter(({ x, y, step }) => x >= s.left - 8 && x <= s.right + 8 && y >= 0 && !labelled.has(step.event));
+  const placed = steps.sort((a, b) => Number(b.step.wrong) - Number(a.step.wrong)).flatMap(({ x, y, step }) => {
+    pen.font = fontOf(s, step);
+    const shapes = [180, 110].map((width) => labels.wrapped(visible(step.label), Math.min(width, 0.7 * (s.right - s.left)), 4));
+    for (const [distance, overArrows] of /** @type {const} */ ([[0, false], [18, false], [0, true], [36, false], [18, true], [36, true], [60, true], [90, true], [130, true]])) {
+      for (const lines of shapes) {
+        const width = Math.max(...lines.map((line) => pen.measureText(line).width));
+        const place = labels.place(lines, placesAround(x, y, width, LINE * lines.length, distance), LINE, overArrows);
+        if (place) return [{ x, y, step, lines, width, place }];
+      }
+    }
+    return [];
   });
-  return () => writing.forEach((write) => write());
+  return () => {
+    for (const { x, y, step, lines, width, place: [left, top] } of placed) { // a stem ties a distant label to its number
+      const [toX, toY] = [Math.max(left, Math.min(left + width, x)), Math.max(top, Math.min(top + LINE * lines.length, y))];
+      if (Math.hypot(toX - x, toY - y) < 18) continue;
+      Object.assign(pen, { strokeStyle: colourOf(s, step), lineWidth: 0.8 });
+      pen.beginPath();
+      pen.moveTo(x, y);
+      pen.lineTo(toX, toY);
+      pen.stroke();
+    }
+    for (const { step, lines, place } of placed) {
+      pen.font = fontOf(s, step);
+      labels.backed(lines, place, LINE, colourOf(s, step), colours.panel);
+    }
+  };
+}
+
+/** @param {Scene} s @param {Step} step */
+function fontOf(s, step) {
+  return `${step.wrong ? 700 : 600} 12px ${s.colours.sans}`;
+}
+
+/** Positions (left, top) for a label around a point, best first. @param {number} x @param {number} y @param {number} width @param {number} height @param {number} distance @returns {[number, number][]} */
+function placesAround(x, y, width, height, distance) {
+  const lefts = [x - width / 2, x - 8, x + 8 - width, x + 8 + distance, x - 8 - distance - width];
+  const tops = [y - 13 - distance - height, y + 13 + distance];
+  return lefts.flatMap((left) => tops.map((top) => /** @type {[number, number]} */ ([left, top])));
 }

@@ -52,8 +52,6 @@ export class SvgPen {
   fillRect(x, y, width, height) { this.#add("path", { d: `M${x} ${y}h${width}v${height}h${-width}z`, fill: this.fillStyle }); }
   /** @param {string} text @param {number} x @param {number} y */
   fillText(text, x, y) { this.#add("text", { x, y, ...this.#letters, fill: this.fillStyle }, text); }
-  /** @param {string} text @param {number} x @param {number} y */
-  strokeText(text, x, y) { this.#add("text", { x, y, ...this.#letters, ...this.#stroke }, text); }
   /** @param {string} text */
   measureText(text) { return { width: widthOf(text, this.font) }; }
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The current theme's colours from the style sheet, for drawing on a canvas.
 
-const NAMES = ["ink", "muted", "line", "line-strong", "panel", "sunken", "violated", "unknown", "holds", "focus", "select", "past", "future", "fault",
+const NAMES = ["ink", "muted", "line", "line-strong", "panel", "sunken", "violated", "unknown", "holds", "cause", "focus", "select", "past", "future", "fault",
   "pink", "sky", "amber", "green", "olive", "indigo"];
 const GOLDEN = (Math.sqrt(5) - 1) / 2;
 

@@ -5,12 +5,12 @@ import { d3 } from "./vendor/d3.js";
 import { orderAxis, timeAxis } from "./axis.js";
 import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
 import { el, shortened, timeText } from "./dom.js";
-import { drawCone, drawDensity, drawEvents, drawMessages, drawOperations } from "./drawing.js";
-import { crossing, cutAt, drawCut, passes } from "./cut.js";
+import { drawCone, drawDensity, drawEvents, drawMessages, drawTooltip, placeOperations } from "./drawing.js";
+import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
 import { path } from "./order.js";
-import { drawSteps, placeSteps, stepPlaces } from "./story.js";
+import { drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
 /** @typedef {import("./drawing.js").Step} Step */
@@ -106,7 +106,7 @@ export class Viewport {
     return { first: first - margin, last: last + margin };
   }
 
-  /** @param {Step[]} story @param {string} broken the colour of the last step */
+  /** @param {Step[]} story @param {string} broken the colour of the steps that break the rule */
   setStory(story, broken) {
     this.story = story;
     this.broken = broken;
@@ -156,11 +156,15 @@ export class Viewport {
 
   /** Fits the view to the story with a margin, or to the whole run if there is no story. */
   fit() {
-    const places = this.story.map((step) => this.axis.x[step.event]);
+    const { sent, received } = this.run.events;
+    const inFlight = this.story.length && this.crossing?.inFlight.length <= 10 ? this.crossing.inFlight.flatMap((/** @type {number} */ k) => [sent[k], received[k]]) : [];
+    const places = [...this.story.map((step) => step.event), ...inFlight].map((event) => this.axis.x[event]);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
     const margin = this.axisName === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
-    return this.show(from - margin, to + margin);
+    const starts = this.story.map((step) => this.axis.x[this.run.events.partner.get(step.event) ?? step.event]);
+    const near = starts.filter((x) => x < from && from - x < Math.max(4 * margin, 0.5 * (to - from))); // show operations whole, unless they are very long
+    return this.show(Math.min(from - margin, ...near.map((x) => x - margin / 2)), to + margin);
   }
 
   /** Shows an event with its neighbours. @param {number} event */
@@ -254,7 +258,8 @@ export class Viewport {
         if (away < distance) [best, distance] = [event, away];
       }
     }
-    return best;
+    const bar = scene.bars.find((/** @type {any} */ bar) => x >= bar.x && x <= bar.x + bar.width && Math.abs(y - bar.y) < 7);
+    return bar ? bar.event : best;
   }
 
   /** The events in the window in causal order, including those of lanes that are hidden for lack of room. @returns {number[]} */
@@ -314,7 +319,7 @@ export class Viewport {
     const drawn = (/** @type {any} */ lane) => (shown > FEW ? [] : pieces.get(lane.process)?.flatMap((piece) => [...piece]));
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
       from, to, at, x: (/** @type {number} */ event) => at(axis.x[event]), spans, colours: this.run.theme, story: this.story, cone: this.cone,
-      found: this.found, gaps, shown, drawn, broken: this.broken || this.run.theme.violated,
+      found: this.found, gaps, shown, drawn, legend: new Set(), bars: [], broken: this.broken || this.run.theme.violated,
       labels: new Labels(pen, { x: this.left, y: 0, width: this.right - this.left, height }) };
   }
 
@@ -336,7 +341,10 @@ export class Viewport {
     pen.fillRect(0, -this.top, this.root.clientWidth, s.height + this.top);
     pen.fillStyle = colours.line;
     if (!this.run.phases) for (const lane of lanes) pen.fillRect(s.left, lane.middle - 0.5, s.right - s.left, 1);
-    const writeSteps = placeSteps(s);
+    reserveSteps(s);
+    if (this.cut) reserveCut(s, this.cut, this.crossing);
+    const ownOperations = placeOperations(s, true);
+    const writeSteps = placeSteps(s, ownOperations.labelled);
     const writePhases = this.run.phases && drawPhases(s, this.run.phases);
     const writeHoldings = drawHoldings(s, this.run.holdings);
     const writeFaults = drawFaults(s, this.run.faults.spans);
@@ -348,7 +356,8 @@ export class Viewport {
     writeHoldings();
     writeFaults();
     drawMessages(s, shown, this.run.inferred);
-    if (shown <= FEW) drawOperations(s);
+    placeOperations(s, false).draw();
+    ownOperations.draw();
     drawEvents(s, shown);
     drawCone(s, this.path);
     if (this.cut) drawCut(s, this.cut, this.crossing);
@@ -357,6 +366,7 @@ export class Viewport {
     this.#ring(s, this.pointedAt, 7);
     for (const event of [this.cone?.event, this.second]) this.#ring(s, event, 12);
     this.#ticks(s);
+    if (!other && !this.story.some((step) => step.event === this.pointedAt)) drawTooltip(s, this.pointedAt);
     pen.fillStyle = colours.panel;
     pen.fillRect(0, -this.top, s.left - 10, s.height + this.top);
     pen.font = `600 12px ${colours.mono}`;
@@ -377,7 +387,7 @@ export class Viewport {
     s.pen.stroke();
   }
 
-  /** Draws the times along the axis. On the order axis, they are the times of the events at each tick. @param {any} s */
+  /** Labels the axis. The order axis is not to scale, so it gets a caption in place of ticks. @param {any} s */
   #ticks(s) {
     const { pen, colours } = s;
     const { unit } = this.run.time;
@@ -389,16 +399,9 @@ export class Viewport {
       for (const value of ticks) pen.fillText(timeText(value, unit, ticks[1] - ticks[0], s.to), s.at(value) - 8, 12 - this.top);
       return;
     }
-    if (!unit) return;
     const [first, last] = this.seen().map((event) => this.run.events.time[event]).sort((a, b) => a - b);
-    let [free, before] = [s.left, ""];
-    for (let k = 0; k <= count; k++) {
-      const event = this.axis.event(s.from + ((k + 0.1) / count) * (s.to - s.from));
-      const x = s.x(event);
-      const text = timeText(this.run.events.time[event], unit, (last - first) / 60 || last / 100 || 1, last);
-      if (text === before || x < free || x + pen.measureText(text).width > s.right) continue;
-      pen.fillText(text, x, 12 - this.top);
-      [free, before] = [x + pen.measureText(text).width + 30, text];
-    }
+    const range = [first, last].map((value) => timeText(value, unit, (last - first) / 10 || last / 100 || 1, last)).join(" to ");
+    const captions = [...(unit && first < last ? [`order of events, not to scale: ${range} →`] : []), "order of events →"];
+    pen.fillText(captions.find((text) => pen.measureText(text).width < s.right - s.left) ?? "", s.left, 12 - this.top);
   }
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Causal consistency and session guarantees: each client's operations, and why one must precede another. A cycle is red.
 
+import { badgeAt } from "../badge.js";
 import { el, shortened, svg, widthOf } from "../dom.js";
 
 /** @typedef {{from: string, to: string, reason: string, code: string, facts: Record<string, any>}} Tie @typedef {{x: number, y: number, half: number, tall?: number}} Box */
@@ -8,14 +9,15 @@ import { el, shortened, svg, widthOf } from "../dom.js";
 const [ROW, HALF, TOP] = [100, 13, 48];
 const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
-/** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {{width: number, theme: any, choose: (event: string) => void}} data */
-export function draw({ operations, ties }, { width, theme, choose }) {
+/** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, theme: any, choose: (event: string) => void}} data */
+export function draw({ operations, ties }, data) {
+  const { width, theme, choose } = data;
   const client = (/** @type {string} */ event) => event.slice(0, event.lastIndexOf(":"));
   const sorted = operations.map(({ event }) => event).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const rows = [...new Set(sorted.map(client))].map((name) => sorted.filter((event) => client(event) === name));
-  const texts = operations.map(({ text }, k) => `${k + 1} · ${shortened(text.replace(/ \(later\)$/, ""), 30)}`);
-  const half = 8 + Math.max(...texts.map((text) => widthOf(text, `700 12px ${theme.sans}`))) / 2;
-  const left = 20 + Math.max(...rows.map(([event]) => widthOf(shortened(client(event), 14), `600 12px ${theme.mono}`)));
+  const texts = operations.map(({ text }) => shortened(text.replace(/ \(later\)$/, ""), 30));
+  const half = 14 + Math.max(...texts.map((text) => widthOf(text, `700 12px ${theme.sans}`))) / 2;
+  const left = 28 + Math.max(...rows.map(([event]) => widthOf(shortened(client(event), 14), `600 12px ${theme.mono}`)));
   const columns = Math.max(2, ...rows.map((row) => row.length));
   const column = Math.max(2 * half + 44, Math.min(340, (width - left - 2 * half - 4) / (columns - 1)));
   /** @type {Record<string, Box>} */
@@ -23,8 +25,8 @@ export function draw({ operations, ties }, { width, theme, choose }) {
   const cyclic = ties.filter((tie) => reaches(ties, tie.to, tie.from));
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
   const scale = Math.max(0.62, Math.min(1, width / wide));
-  return el("figure", { class: "leading" },
-    el("figcaption", {}, "What must come before what", el("span", {}, cyclic.length > 0 && " · the bold arrows go round in a circle, so no order fits them")),
+  return el("figure", { class: "leading", "data-tab": "Order of operations" },
+    el("figcaption", {}, "What must happen before what", el("span", {}, "An arrow leads from an operation to one that must follow it.", cyclic.length > 0 && " The bold arrows form a cycle, so no order fits them all.")),
     svg("svg", { class: "operations ties", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
       rows.map(([event]) => svg("text", { class: "name", x: 4, y: boxes[event].y + 4 }, shortened(client(event), 14))),
       ties.map((tie) => {
@@ -35,7 +37,8 @@ export function draw({ operations, ties }, { width, theme, choose }) {
       }),
       operations.map(({ event }, k) => svg("g", { class: `operation${k === operations.length - 1 ? " wrong" : ""}`, onclick: () => choose(event) },
         svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
-        svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k])))));
+        svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k]))),
+      operations.map(({ event }) => badgeAt(data, event, boxes[event].x - half, boxes[event].y - HALF + 2))));
 }
 
 /** A label that is short enough for an arrow. @param {Tie} tie */

@@ -7,7 +7,8 @@ import { el, plural, traced } from "../dom.js";
 export function draw({ cut, snapshot, markers }, { setCut, events }) {
   const { inFlight, impossible, lost } = setCut(cut, markers);
   const between = inFlight.length + lost;
-  return el("p", {}, el("b", {}, "Snapshot ", traced(snapshot)), ` is the blue line through the lanes: ${plural(Object.keys(cut).length, "recorded state")}. `,
-    impossible.length > 0 ? el("b", { class: "violated" }, `It has ${plural(impossible.length, "message")} received, but not sent: no run was ever in this state.`)
-      : `${events.part ? "At least " : ""}${plural(between, "message")} ${between === 1 ? "was" : "were"} in flight${lost ? " or lost" : ""}.`);
+  return el("figure", { class: "leading" }, el("figcaption", {}, "Snapshot ", traced(snapshot), el("span", {},
+    `The blue line joins the ${plural(Object.keys(cut).length, "recorded state")}. Everything to its left is in the snapshot. `,
+    impossible.length > 0 ? el("b", { class: "violated" }, `It includes the receipt of ${plural(impossible.length, "message")} without the send, so no run was ever in this state.`)
+      : `${events.part ? "At least " : ""}${plural(between, "message")} ${between === 1 ? "was" : "were"} in flight${lost ? " or lost" : ""}.`)));
 }

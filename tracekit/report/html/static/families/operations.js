@@ -1,76 +1,114 @@
 // @ts-check
 // Linearizability: the operations on one object, an order that explains all but the wrong one, and the object's resulting states.
 
+import { badgeAt } from "../badge.js";
 import { el, plural, shortened, svg, traced, widthOf } from "../dom.js";
+import { FAIL, INVOKE, OK } from "../events.js";
+import { legend } from "../legend.js";
 
 /**
  * @typedef {{client: string, text: string, event: string, start: number | null, end: number | null, point: number | null, skipped: number, wrong: boolean}} Operation
  * @typedef {{object: string, wanted: string | null, total: number, operations: Operation[], states: {value: string, from: number, to: number}[]}} Moment
  */
 
-const [ROW, BAR, TOP] = [40, 18, 30];
+const [BAR, LINE, TOP, STEP] = [22, 15, 34, 16];
 
-/** @param {Moment} moment @param {{width: number, theme: any, events: any, story: number[], choose: (event: string) => void}} data */
-export function draw(moment, { width, theme, events, story, choose }) {
+/** @param {Moment} given @param {import("../badge.js").Story & {width: number, theme: any, events: any, story: number[], proven: boolean, choose: (event: string) => void}} data */
+export function draw(given, data) {
+  const { theme, events, story, stepOf } = data;
+  const moment = fromZero(given);
   const { operations, states } = moment;
   const clients = [...new Set(operations.map((operation) => operation.client))].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const font = `12px ${theme.sans}`;
   const left = 20 + Math.min(150, Math.max(...["value", ...clients].map((name) => widthOf(shortened(name, 18), `600 12px ${theme.mono}`))));
-  const { x, gaps } = scale(operations, left, Math.max(width - 6, left + 200));
-  const height = (states.length ? TOP : 6) + ROW * clients.length;
-  /** Where the last label above or below each row's bars ends. @type {Map<number, number>} */
-  const taken = new Map();
-  const middle = (/** @type {Operation} */ operation) => height - ROW * (clients.length - clients.indexOf(operation.client)) + ROW / 2 + 6;
-  const picture = svg("svg", { width, height: height + 18, class: "operations" },
-    gaps.map((gap) => svg("g", { class: "gap" }, svg("rect", { x: gap.from, y: 0, width: gap.to - gap.from, height: height + 8 }),
-      svg("text", { x: (gap.from + gap.to) / 2, y: height + 6, "text-anchor": "middle" }, `${gap.skipped} more`))),
-    states.length > 0 && svg("text", { class: "name", x: 4, y: 19 }, "value"),
+  const width = Math.max(data.width, left + 200, left + STEP * 1.5 * operations.length);
+  const right = width - 10;
+  const { x, gaps } = scale(operations, left, right);
+  let height = states.length ? TOP : 0;
+  const rows = clients.map((client) => {
+    const bars = placeBars(operations.filter((operation) => operation.client === client), x, left, right, font, moment);
+    const lines = bars.flatMap(({ labels }) => labels.map(({ line }) => line));
+    const y = height + 14 + LINE * Math.max(clients.length > 6 ? 0 : 1, ...lines) + BAR / 2;
+    height = y + BAR / 2 + 4;
+    return { client, bars, y };
+  });
+  const picture = svg("svg", { width, height: height + 22, class: "operations" },
+    gaps.map((gap) => svg("g", { class: "gap" }, svg("title", {}, `${plural(gap.skipped, "more operation")} started here`), svg("rect", { x: gap.from, y: 0, width: gap.to - gap.from, height: height + 20 }),
+      svg("text", { x: (gap.from + gap.to) / 2, y: height + 16, "text-anchor": "middle" }, `+${gap.skipped}`))),
+    states.length > 0 && svg("text", { class: "name", x: 4, y: 20 }, "value"),
     states.map((state, k) => {
-      const [from, to] = [x(state.from), k + 1 < states.length ? Math.min(x(state.to), x(states[k + 1].from)) : width - 6];
+      const [from, to] = [x(state.from), k + 1 < states.length ? Math.min(x(state.to), x(states[k + 1].from)) : right];
       const text = shortened(state.value, 24);
       return svg("g", { class: "state", style: `--phase: ${theme.phase(k + 1)}` }, svg("title", {}, state.value),
-        svg("rect", { x: from, y: 4, width: Math.max(1, to - from - 2), height: 22, rx: 4 }),
-        widthOf(text, font) + 6 < to - from && svg("text", { x: (from + to) / 2, y: 19, "text-anchor": "middle" }, text));
+        svg("rect", { x: from, y: 4, width: Math.max(1, to - from - 2), height: 24, rx: 4 }),
+        widthOf(text, font) + 6 < to - from && svg("text", { x: (from + to) / 2, y: 20, "text-anchor": "middle" }, text));
     }),
-    clients.map((client) => {
-      const y = height - ROW * (clients.length - clients.indexOf(client)) + ROW / 2 + 6;
-      return svg("g", {}, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)));
-    }),
-    operations.map((operation) => bar(operation, x, middle(operation), width - 6, font, moment, choose, taken)),
-    operations.map((operation) => {
-      const event = events.find(operation.event);
-      const step = story.findLastIndex((each) => each === event || each === events.partner.get(event));
-      const atResponse = events.partner.get(story[step]) < story[step];
-      const place = atResponse ? Math.min(width - 9, x(operation.end ?? Infinity) + 4) : x(operation.start ?? -Infinity) - 4;
-      return step >= 0 && svg("g", { class: `step${operation.wrong ? " wrong" : ""}`, transform: `translate(${place} ${middle(operation)})` },
-        svg("circle", { r: 8 }), svg("text", { y: 4, "text-anchor": "middle" }, step + 1));
+    rows.map(({ client, y }) => svg("g", {}, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)))),
+    rows.map(({ bars, y }) => bars.filter(({ operation }) => operation.wrong).map(({ from, to }) =>
+      svg("rect", { class: "limit", x: from, y: 0, width: states.length ? Math.max(4, to - from) : 4, height: states.length ? y : height }))),
+    rows.map(({ bars, y }) => bars.map((placed) => bar(placed, y, x, data.choose))),
+    rows.map(({ bars, y }) => {
+      let free = 0;
+      return bars.filter(({ operation }) => stepOf(operation.event) >= 0).map(({ operation, from, to }) => {
+        const event = story[stepOf(operation.event)];
+        const place = Math.max(free, events.partner.get(event) < event || !events.partner.has(event) && operation.point !== null ? to : from);
+        free = place + 19;
+        return badgeAt(data, operation.event, place, y);
+      });
     }));
-  return el("figure", { class: "leading" }, el("figcaption", {}, "What happened to ", traced(moment.object), el("span", { class: "muted" },
-    moment.total > operations.length && ` · ${operations.length} of ${plural(moment.total, "operation")}`,
-    states.length > 0 && " · if each operation takes effect at its stroke, every answer fits but the marked one")), picture);
+  const unstarted = operations.some(({ event }) => [OK, FAIL].includes(events.kind[events.find(event)]) && !events.partner.has(events.find(event))) && !events.part;
+  const notes = [`Time runs to the right, not to scale.`,
+    unstarted && "Only responses were recorded, so the start of each call is assumed.",
+    states.length > 0 && `The top row shows one order that explains every response except the marked one${data.proven ? ". No order explains them all" : ""}.`,
+    moment.total > operations.length && `${operations.length} of ${plural(moment.total, "operation")} are shown.`];
+  const symbols = ["wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
+  const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls
+  return el("figure", { class: "leading", "data-tab": "History" },
+    el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture,
+    legend(symbols, { open: "not ended yet", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) }));
 }
 
-/** @param {Operation} operation @param {(time: number) => number} x @param {number} y @param {number} right @param {string} font @param {Moment} moment @param {(event: string) => void} choose @param {Map<number, number>} taken */
-function bar(operation, x, y, right, font, { wanted, states }, choose, taken) {
-  const from = operation.start === null ? x(-Infinity) : x(operation.start);
-  const to = operation.end === null ? right : x(operation.end);
-  const text = shortened(operation.text, 40);
-  const wide = widthOf(text, operation.wrong ? `700 ${font}` : font);
-  const inside = wide + 12 < to - from;
-  const beside = Math.max(from, 0) + wide > right ? right - wide : from;
-  const line = inside ? y + 4 : [y - BAR / 2 - 3, y + BAR / 2 + 11].find((place) => (taken.get(place) ?? 0) < beside) ?? y - BAR / 2 - 3;
-  if (!inside) taken.set(line, beside + wide + 4);
-  const during = states.filter((state) => state.to > (operation.start ?? -Infinity) && state.from < (operation.end ?? Infinity));
-  const never = operation.wrong && wanted !== null && during.length > 0 && during.every((state) => state.value !== wanted);
-  const remark = `never ${shortened(wanted, 24)} while it ran`;
+/** Counts times from the first one. Nanoseconds since 1970 arrive as strings, because a double cannot tell them apart. @param {Moment} moment @returns {Moment} */
+function fromZero(moment) {
+  const origin = BigInt(moment.operations.flatMap(({ start, end }) => [start, end]).find((at) => at !== null) ?? 0);
+  const since = (/** @type {any} */ at) => (at === null ? at : Number(BigInt(at) - origin));
+  return { ...moment, operations: moment.operations.map((o) => ({ ...o, start: since(o.start), end: since(o.end), point: since(o.point) })),
+    states: moment.states.map((state) => ({ ...state, from: since(state.from), to: since(state.to) })) };
+}
+
+/**
+ * Places one client's bars and their labels. Line 0 is inside the bars, and higher lines are stacked above them.
+ * @param {Operation[]} operations @param {(time: number) => number} x @param {number} left @param {number} right @param {string} font @param {Moment} moment
+ */
+function placeBars(operations, x, left, right, font, { wanted, states }) {
+  /** The spans that labels take on each line. @type {number[][][]} */
+  const taken = [];
+  const bars = operations.map((operation) => ({ operation, from: x(operation.start ?? -Infinity), to: operation.end === null ? right : x(operation.end) }));
+  return bars.map((placed) => {
+    const { operation, from, to } = placed;
+    const during = states.filter((state) => state.to > (operation.start ?? -Infinity) && state.from < (operation.end ?? Infinity));
+    const never = operation.wrong && wanted !== null && during.length > 0 && during.every((state) => state.value !== wanted);
+    const covered = bars.some((other) => other !== placed && other.from < to && other.to > from);
+    const labels = [shortened(operation.text, 40), ...(never ? [`the value was never ${shortened(wanted, 24)} here`] : [])].map((text, k) => {
+      const wide = widthOf(text, operation.wrong ? `700 ${font}` : font);
+      const start = Math.max(left, Math.min(right - wide, (from + to - wide) / 2));
+      let line = !k && !covered && wide + 22 < to - from ? 0 : 1;
+      while (taken[line]?.some(([a, b]) => start < b + 8 && a < start + wide + 8)) line++;
+      (taken[line] ??= []).push([start, start + wide]);
+      return { text, line, x: start + wide / 2 };
+    });
+    return { ...placed, labels };
+  });
+}
+
+/** @param {ReturnType<typeof placeBars>[0]} placed @param {number} y @param {(time: number) => number} x @param {(event: string) => void} choose */
+function bar({ operation, from, to, labels }, y, x, choose) {
+  const inside = labels[0].line === 0;
   return svg("g", { class: `operation${operation.wrong ? " wrong" : ""}${operation.end === null ? " open" : ""}`, onclick: () => choose(operation.event) },
     svg("title", {}, `${operation.client}: ${operation.text}`),
-    operation.wrong && (states.length ? [from, to] : [from]).map((at) => svg("line", { class: "limit", x1: at, x2: at, y1: 2, y2: y })),
     svg("rect", { x: from, y: y - BAR / 2, width: Math.max(4, to - from), height: BAR, rx: 4 }),
-    operation.point !== null && [-1, 1].map((side) => svg("line", { class: "point", x1: x(operation.point ?? 0), x2: x(operation.point ?? 0), y1: y + side * (inside ? 6 : 0), y2: y + side * (BAR / 2 + 2) })),
-    svg("text", inside ? { x: (from + to) / 2, y: line, "text-anchor": "middle" } : { x: beside, y: line }, text),
-    never && svg("text", { class: "never", x: Math.min((from + to) / 2, right - widthOf(remark, `700 ${font}`) / 2), "text-anchor": "middle",
-      y: inside ? y - BAR / 2 - 3 : Math.max(y + BAR / 2 + 11, line + 13) }, remark));
+    operation.point !== null && [-1, 1].map((side) => svg("line", { class: "point", x1: x(operation.point ?? 0), x2: x(operation.point ?? 0), y1: y + side * (inside ? 7 : 0), y2: y + side * (BAR / 2 + 2) })),
+    labels.map((label) => svg("text", { x: label.x, y: label.line ? y - BAR / 2 + 10 - LINE * label.line : y + 4, "text-anchor": "middle" }, label.text)));
 }
 
 /** A scale with equal steps between the times at which operations start or end. Omitted operations get a narrow gap. @param {Operation[]} operations @param {number} left @param {number} right */

@@ -22,9 +22,9 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
     { x: 2 + half + (2 * half + ACROSS) * column, y: 16 + tall + r * (2 * tall + DOWN), half, tall, row: r, column }]])));
   const [wide, high] = [4 * half + ACROSS + 4, rows.length * (2 * tall + DOWN) - DOWN + 28];
   const scale = Math.max(0.62, Math.min(1, width / wide));
-  return el("figure", { class: "leading" },
+  return el("figure", { class: "leading", "data-tab": "Transactions" },
     el("figcaption", {}, edges.length ? "Which transaction must come before which" : "The transactions",
-      el("span", {}, edges.length > 0 && " · the bold arrows go round in a circle, so no order fits them")),
+      el("span", {}, edges.length > 0 && "The bold arrows form a cycle, so no order fits them all.")),
     svg("svg", { class: "operations ties transactions", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
       edges.map((edge, k) => {
         const opposed = edges.some((other) => other.from === edge.to && other.to === edge.from);

@@ -1,27 +1,42 @@
 // @ts-check
-// A request's critical path: when each span was on the path, and its self time.
+// A request's critical path: when each span was on the path, and when it worked itself.
 
+import { d3 } from "../vendor/d3.js";
 import { el, plural, shortened, svg, timeText, traced } from "../dom.js";
+import { legend } from "../legend.js";
 
 /**
- * @typedef {{event: string, name: string, depth: number, start: number, end: number, own: number, failed: boolean}} Span
+ * @typedef {{event: string, name: string, depth: number, start: number, end: number, own: number, working: number[][], failed: boolean}} Span
  * @typedef {{title: string, took: number, spans: Span[], others: number}} Moment
  */
 
-const [ROW, BAR] = [24, 14];
+const [ROW, BAR, TOP, COLUMN] = [30, 16, 22, 66];
 
 /** @param {Moment} moment @param {{width: number, choose: (event: string) => void}} data */
 export function draw({ title, took, spans, others }, { width, choose }) {
-  const [left, right] = [Math.min(320, width * 0.4), width - 76];
+  const [left, right] = [Math.min(280, width * 0.36), width - 2 * COLUMN - 8];
   const x = (/** @type {number} */ time) => left + ((right - left) * time) / Math.max(took, 1);
+  const most = spans.reduce((a, b) => (b.own > a.own ? b : a));
+  const duration = (/** @type {number} */ ns) => timeText(Number(ns.toPrecision(3)), "ns");
   const row = (/** @type {Span} */ span, /** @type {number} */ k) => {
-    const [indent, middle] = [4 + 12 * Math.min(span.depth, 8), ROW * k + ROW / 2];
-    return svg("g", { class: `operation${span.failed ? " wrong" : ""}`, onclick: () => choose(span.event) },
-      svg("title", {}, `${span.name}: ${timeText(span.own, "ns")} of its own`),
-      svg("text", { x: indent, y: middle + 4 }, shortened(span.name, Math.floor((left - indent) / 7))),
-      svg("rect", { x: x(span.start), y: middle - BAR / 2, width: Math.max(2, x(span.end) - x(span.start)), height: BAR, rx: 3 }),
-      svg("text", { x: width - 4, y: middle + 4, "text-anchor": "end" }, span.own ? timeText(Number(span.own.toPrecision(3)), "ns") : ""));
+    const [indent, middle] = [4 + 12 * Math.min(span.depth, 8), TOP + ROW * k + ROW / 2];
+    const box = (/** @type {number} */ start, /** @type {number} */ end, /** @type {string} */ name) =>
+      svg("rect", { class: name, x: x(start), y: middle - BAR / 2, width: Math.max(name ? 0.5 : 2, x(end) - x(start)), height: BAR, rx: name ? 0 : 2 });
+    return svg("g", { class: `operation${span.failed ? " wrong" : ""}${span === most ? " most" : ""}`, onclick: () => choose(span.event) },
+      svg("title", {}, span.name),
+      svg("text", { x: indent, y: middle + 4 }, shortened(span.name, Math.max(4, Math.floor((left - indent) / 7)))),
+      box(span.start, span.end, ""), span.working.map(([start, end]) => box(start, end, "own")),
+      [span.end - span.start, span.own].map((ns, column) => svg("text", { x: width - 4 - COLUMN * (1 - column), y: middle + 4, "text-anchor": "end" }, ns ? duration(ns) : "–")));
   };
-  return el("figure", { class: "leading" }, el("figcaption", {}, traced(title), el("span", { class: "muted" }, ` critical path · on the right: time not spent in children${others ? ` · ${plural(others, "more span")} took less` : ""}`)),
-    svg("svg", { width, height: ROW * spans.length + 4, class: "operations" }, spans.map(row)));
+  const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
+  const height = TOP + ROW * spans.length + 4;
+  const notes = ["These are the spans that the request waited for (its critical path).",
+    spans.length > 1 && `${most.name} took the most time itself: ${duration(most.own)}.`, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
+  return el("figure", { class: "leading", "data-tab": "Critical path" }, el("figcaption", {}, traced(title), el("span", {}, traced(notes.filter(Boolean).join(" ")))),
+    svg("svg", { width, height, class: "operations" },
+      ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
+        svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, "ns", ticks[1] - ticks[0], took)))),
+      ["total", "self"].map((name, column) => svg("text", { class: "name", x: width - 4 - COLUMN * (1 - column), y: 12, "text-anchor": "end" }, name)),
+      spans.map(row)),
+    legend(["own", spans.length > 1 && "waiting"]));
 }

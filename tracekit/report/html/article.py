@@ -1,0 +1,47 @@
+"""One finding as the page presents it."""
+
+from __future__ import annotations
+
+from tracekit.base.immutable import immutable_value
+from tracekit.report.finding import sentences
+from tracekit.results import CheckResult, Step, Verdict, Violation
+from tracekit.rules.check import Check
+
+
+@immutable_value
+class Article:
+    """One finding: a violation, or a check without violations.
+
+    Attributes
+    ----------
+    id: its anchor in the page, such as ``raft.commit-current-term/1``.
+    number: the violation's number within its check, counted from 1.
+    """
+
+    id: str
+    check: CheckResult
+    about: Check | None
+    violation: Violation | None = None
+    number: int = 1
+
+    @property
+    def story(self) -> Violation | None:
+        """The violation to show, or else the first suspected one."""
+        return self.violation or next(iter(self.check.suspected), None)
+
+    @property
+    def sentences(self) -> tuple[str, str]:
+        """The sentence that says what happened, and the rest, which is usually the rule."""
+        return sentences(self.story.summary if self.story else self.about.summary if self.about else "")
+
+    @property
+    def steps(self) -> list[tuple[Step, str]]:
+        """The steps of the story, each with its role: ``culprit``, ``rival``, ``cause`` or none."""
+        if self.story is None:
+            return []
+        steps, witness = self.story.story, {event.event for event in self.story.events}
+        roles = ["rival" if step.rival else "" if step.event in witness else "cause" for step in steps]
+        named = [k for k, step in enumerate(steps) if step.event == self.story.culprit]
+        if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):  # Other pictures blame nothing.
+            roles[named[-1]] = "culprit"
+        return list(zip(steps, roles, strict=True))

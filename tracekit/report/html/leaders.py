@@ -1,0 +1,43 @@
+"""Who led when: the facts of ``timing.leaders`` on one axis with the faults, for ``static/families/leaders.js``."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from tracekit.execution import Execution
+from tracekit.order.episodes import episodes
+from tracekit.report.html.axis import Numbering
+from tracekit.report.html.bands import fault_rows
+from tracekit.report.times import Times
+
+LISTS = {"leaders": "leaders", "without leader": "gaps", "failed elections": "elections"}
+"""The lists among the facts, with their names in the picture."""
+
+
+def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str, Any]:
+    """Gives every period a ``start`` and an ``end``: times since the first event, or else positions in causal order."""
+    times, numbering = execution.derive(Times), execution.derive(Numbering)
+    periods = [period for name in LISTS for period in facts[name]]
+    timed = facts["clock"] == times.name and all(None not in (p["from, ns"], p["to, ns"]) for p in periods)
+    last = times.end - times.origin if timed else len(execution.trace) - 1
+
+    def place_of_row(row: int | None) -> int | None:
+        return last if row is None else times.at(row) if timed else int(numbering.position[row])
+
+    def place(period: Mapping[str, Any], end: str) -> int | None:
+        return period[f"{end}, ns"] - times.origin if timed else place_of_row(numbering.row_of(period[end]))
+
+    lists = {
+        key: [{**period, "start": place(period, "from"), "end": place(period, "to")} for period in facts[name]]
+        for name, key in LISTS.items()
+    }
+    faults = [
+        {"state": e.state, "process": e.process, "groups": e.groups, "start": place_of_row(e.start),
+         "end": place_of_row(e.end), "from": execution.trace.event(e.start)}
+        for e in episodes(execution.trace, execution.derive(fault_rows).tolist()) if e.start != e.end
+    ]  # fmt: skip
+    return {
+        "picture": "leaders", "word": facts["term is called"], "unit": "ns" if timed else "", "last": last, **lists,
+        "faults": [fault for fault in faults if None not in (fault["start"], fault["end"])],
+    }  # fmt: skip

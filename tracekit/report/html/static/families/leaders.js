@@ -1,0 +1,94 @@
+// @ts-check
+// Who led when: each leader's terms along one axis, with the periods without a leader, the failed elections and the faults.
+
+import { d3 } from "../vendor/d3.js";
+import { el, number, plural, shortened, svg, timeText, traced, widthOf } from "../dom.js";
+
+/**
+ * @typedef {{start: number, end: number, from: string} & Record<string, any>} Period see `leaders.py`
+ * @typedef {{word: string | null, unit: string, last: number, leaders: Period[], gaps: Period[], elections: Period[], faults: Period[]}} Moment
+ * @typedef {{start: number, end: number, from: string, kind: string, labels: string[], text: string, term?: number, group?: any}} Bar labels: the first that fits is shown
+ */
+
+const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 12];
+const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "to the end of the recording"]]);
+
+/** @param {Moment} moment @param {{width: number, theme: any, reveal: (event: string) => void}} data */
+export function draw(moment, { width, theme, reveal }) {
+  const { unit, last } = moment;
+  const all = rowsOf(moment);
+  const rows = all.filter(({ leader }, k) => !leader || all.slice(0, k).filter((row) => row.leader).length < MAX_ROWS);
+  const groups = new Set([...moment.leaders, ...moment.gaps, ...moment.elections].map(({ group }) => group)).size;
+  const letters = width < 500 ? 16 : 30;
+  const left = 14 + Math.max(...rows.map(({ name }) => widthOf(shortened(name, letters), `600 12px ${theme.sans}`)));
+  const right = width - 4;
+  const x = (/** @type {number} */ at) => left + ((right - left) * Math.max(0, Math.min(last, at))) / (last || 1);
+  const height = TOP + ROW * rows.length;
+  const ticks = unit ? d3.ticks(0, last, Math.max(2, Math.floor((right - left) / 110))).filter((/** @type {number} */ tick) => x(tick) < right - 24) : [];
+  const row = (/** @type {{name: string, bars: Bar[]}} */ { name, bars }, /** @type {number} */ k) => {
+    const y = TOP + ROW * k + ROW / 2;
+    const sorted = bars.toSorted((a, b) => a.start - b.start);
+    let free = left;
+    return svg("g", {}, svg("line", { x1: left, x2: right, y1: y, y2: y }), svg("text", { class: "row", x: 0, y: y + 4 }, shortened(name, letters)),
+      sorted.map((bar, at) => {
+        const [from, to] = [x(bar.start), Math.max(x(bar.start) + 3, x(bar.end))];
+        const next = at + 1 < sorted.length ? x(sorted[at + 1].start) : right;
+        const fitting = (/** @type {number} */ room) => bar.labels.find((text) => widthOf(text, `12px ${theme.sans}`) + 8 < room);
+        const [inside, beside] = [fitting(Math.min(to, next) - from), fitting(next - to)];
+        const [label, place] = inside && inside.length >= (beside ?? "").length ? [inside, from + 4] : [beside, to + 4];
+        const shown = label && place >= free;
+        if (shown) free = place + widthOf(label, `12px ${theme.sans}`);
+        return svg("g", { class: `period ${bar.kind}`, style: `--phase: ${theme.phase(bar.term ?? 1)}`, onclick: () => reveal(bar.from) }, svg("title", {}, bar.text),
+          svg("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, rx: 3 }), shown && svg("text", { x: place, y: y + 4 }, label));
+      }));
+  };
+  const changes = all.flatMap(({ bars }) => bars).filter(({ kind }) => kind !== "fault").sort((a, b) => a.start - b.start || a.end - b.end);
+  const lines = (/** @type {Bar[]} */ some) => el("table", { class: "changes" }, some.map((bar) => el("tr", { onclick: () => reveal(bar.from) },
+    el("td", { class: "muted" }, unit ? timeText(bar.start, unit, last / 300, last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
+  const notes = [unit ? "Time runs to the right." : "Events are in causal order, because not all of them have a time.", "Click a bar to see its events.",
+    groups > MAX_GROUPS && `The first ${MAX_GROUPS} of ${number(groups)} groups are shown.`, rows.length < all.length && `${plural(all.length - rows.length, "more leader")} did not fit.`];
+  return el("figure", { class: "leading", "data-tab": "Leaders" }, el("figcaption", {}, "Who led when", el("span", {}, notes.filter(Boolean).join(" "))),
+    svg("svg", { class: "operations leaders", width, height: height + 4 },
+      ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
+        svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, unit, ticks[1] - ticks[0], last)))), rows.map(row)),
+    lines(changes.slice(0, LISTED)),
+    changes.length > LISTED && el("details", {}, el("summary", {}, `${number(changes.length - LISTED)} more`), lines(changes.slice(LISTED))));
+}
+
+/** The rows: for each group its leaders, the periods without one and the failed elections, and then each sort of fault. @param {Moment} moment */
+function rowsOf({ word, unit, last, leaders, gaps, elections, faults }) {
+  const groups = [...new Set([...leaders, ...gaps, ...elections].map(({ group }) => group))].slice(0, MAX_GROUPS);
+  const long = (/** @type {Period} */ { start, end }) => timeText(Number(Math.max(0, end - start).toPrecision(3)), unit);
+  const lasting = (/** @type {Period} */ period) => (unit && period.end > period.start ? ` for ${long(period)}` : "");
+  const term = (/** @type {Period} */ period) => (period.term === null ? "" : `${word ?? "term"} ${period.term}`);
+  /** @type {Map<string, {name: string, leader: boolean, bars: Bar[]}>} */
+  const rows = new Map();
+  const add = (/** @type {string} */ name, /** @type {Period} */ period, /** @type {string} */ kind, /** @type {any[]} */ labels, /** @type {string} */ text) => {
+    const prefix = groups.length > 1 && kind !== "fault" ? `${period.group}: ` : "";
+    const key = `${kind === "fault"} ${prefix}${name}`;
+    if (!rows.has(key)) rows.set(key, { name: prefix + name, leader: kind.startsWith("leader"), bars: [] });
+    rows.get(key)?.bars.push({ ...period, kind, labels: labels.filter(Boolean).map((label) => shortened(label, 60)), text: prefix + text });
+  };
+  for (const group of groups) {
+    const own = (/** @type {Period[]} */ periods) => periods.filter((period) => period.group === group);
+    for (const p of own(leaders).sort((a, b) => String(a.leader).localeCompare(b.leader, "en", { numeric: true }))) {
+      const led = `${p.leader} led${term(p) && ` ${term(p)}`}`;
+      if (p.ended === "unknown") add(`${p.leader} leads`, p, "leader unsure", [term(p), p.term?.toString()], `${led}. The recording does not show when that ended.`);
+      else {
+        const whole = p.ended === "still leading" ? { ...p, end: last } : p;
+        add(`${p.leader} leads`, whole, "leader", [term(p), p.term?.toString()], `${led}${lasting(whole)}, ${ENDINGS.get(p.ended)}.`);
+      }
+    }
+    const name = own(gaps).every(({ certain }) => certain) ? "no leader" : "no known leader";
+    for (const p of own(gaps)) add(name, p, p.certain ? "vacant" : "vacant unsure", [unit && long(p)], `There was no ${p.certain ? "" : "known "}leader${lasting(p)}.`);
+    for (const p of own(elections)) {
+      const what = `${p.attempts > 1 ? `${number(p.attempts)} ` : ""}${p["pre-vote"] ? "pre-vote" : "election"}${p.attempts > 1 ? "s" : ""}`;
+      add("failed elections", p, "election", [p.reason], `${p.candidates.join(", ") || "A candidate"} failed in ${p.attempts > 1 ? "" : p["pre-vote"] ? "a " : "an "}${what}${term(p) && ` (${term(p)})`}${p.reason ? `: ${p.reason}` : ""}.`);
+    }
+  }
+  for (const p of faults) {
+    const sides = p.groups.join(" | ") || p.process;
+    add(p.state === "crash" ? "down" : shortened(p.state, 20), p, "fault", [sides], `${p.state} ${sides}${lasting(p)}`);
+  }
+  return [...rows.values()];
+}
