@@ -318,8 +318,7 @@ def stale_read() -> tuple[Result, Execution]:
 def end_times_only() -> Result:
     """A history with one line after each call, in nanoseconds since 1970. A slow call may explain its stale read."""
     builder = TraceBuilder(("worker-1", "worker-2"), Run(model="kv"))
-    calls = (("worker-1", "write", 100), ("worker-1", "read", 100), ("worker-1", "write", 208), ("worker-1", "read", 208),
-             ("worker-2", "read", 100))  # fmt: skip
+    calls = [("worker-1", f, value) for value in (100, 208) for f in ("write", "read")] + [("worker-2", "read", 100)]
     for k, (process, f, value) in enumerate(calls):
         time_ns = 1_798_223_178_492_628_000 + 20 * k * MILLISECOND
         builder.add({"process": process, "kind": "ok", "f": f, "key": "cart:2", "value": value, "time_ns": time_ns})

@@ -187,7 +187,7 @@ def test_hostile_texts_are_shown_and_do_nothing(open_page: Any) -> None:
         seen.drawn(place)
     assert {shape.tag.partition("}")[2] for shape in seen.picture()} == {"path", "text"}
     page.evaluate("document.querySelectorAll('details').forEach(d => { d.open = true; })")
-    page.locator("nav a").first.click()
+    page.get_by_role("link", name="the run").click()
     seen.drawn("run")
     shown = page.locator("body").inner_text()
     assert "⟨U+202E⟩gnp.exe" in shown
@@ -277,7 +277,7 @@ def test_a_notebook_shows_the_page_with_a_causal_cycle(tab: Tab, tmp_path: Path)
     assert sorted(frame.locator(".tie.cyclic text").all_text_contents()) == ["as s1 saw it", "as s2 saw it"]
     frame.get_by_role("link", name="the run").dispatch_event("click")
     frame.locator("html[data-read=run]").wait_for()
-    assert "causal-convergence violated" in frame.locator(".ladder").inner_text()
+    assert "causal-convergence violated" in " ".join(frame.locator(".ladder").inner_text().split())
     assert HOSTILE[0] in tab.text("pre")
     assert tab.page.evaluate("window.hit") is None
 

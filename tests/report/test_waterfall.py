@@ -21,5 +21,5 @@ def test_it_opens_with_the_failed_request_and_leads_to_the_slowest(tab: Tab, tmp
     tab.page.get_by_role("link", name="slowest request").click()
     tab.drawn("request.time")
     tab.says(".operation", "bank <b>pay")
-    tab.page.locator(".operation", has_text="a s2").locator("rect").click()
+    tab.page.locator(".operation", has_text="a s2").locator("rect").first.click()
     tab.says(".record", "calls s2")
