@@ -11,6 +11,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.threads import Task
 from tracekit.base.words import count
+from tracekit.blame import assign_blame
 from tracekit.consistency import effort, ladder
 from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.reading import read_trace
@@ -74,6 +75,7 @@ def conclude(
 ) -> Result:
     """Collects the weighed results of the checks into that of the run."""
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
+    results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     return Result(
         trace=_summarize(execution.trace, digest),
         checks=tuple(replace(result, rests_on=frozen(result.rests_on)) for result in results),

@@ -121,7 +121,7 @@ class Violation:
     ----------
     anomaly: a stable code: ``two-leaders-in-term``.
     summary: one or two sentences that an engineer understands without the witness.
-    events: the few events that show it, in an order that respects happens-before. The last one breaks the rule.
+    events: the few events that show it, in causal order, except that the one that breaks the rule is last.
     edges: the links between those events, each with its reason.
     facts: the numbers and names behind the summary, as plain JSON values.
     damage: its consequence in this run, actual or possible. Empty if that was not determined.

@@ -142,18 +142,41 @@ def declared(plan: Plan) -> Run:
     )
 
 
+NETWORK_NAMES = {"sync": "synchronous", "partial-sync": "partially synchronous", "async": "asynchronous"}
+WHAT_HAPPENED = {
+    "loss": "Messages were lost",
+    "duplication": "Messages were duplicated",
+    "reordering": "Messages were reordered",
+    "partition": "The network was partitioned",
+    "one-way-partition": "The network was partitioned in one direction",
+    "flapping-partition": "The network was partitioned again and again",
+    "crash": "A node crashed",
+    "clock-drift": "Clocks drifted",
+    "clock-step": "A clock jumped",
+    "slow": "A node was slow",
+    "pause": "A node was paused",
+    "disk-loss": "A node lost its disk",
+    "byzantine": "A node was Byzantine",
+    "send-omission": "A node failed to send messages",
+    "receive-omission": "A node failed to receive messages",
+}
+
+
 def broken_assumptions(plan: Plan, nemesis: Nemesis) -> tuple[str, ...]:
     """The conditions of the run that the protocol does not claim to tolerate."""
     name, f = plan.design.name, plan.design.f(plan.simulation.nodes)
     tolerated = plan.tolerates
-    broken = [f"{kind}: {name} does not claim to tolerate it" for kind in nemesis.happened if kind not in tolerated]
-    network, described = plan.simulation.network, f"{plan.simulation.network} network"
+    faults = [WHAT_HAPPENED.get(kind, f"A {kind} fault occurred") for kind in nemesis.happened if kind not in tolerated]
+    broken = [f"{fault}, which {name} does not tolerate." for fault in faults]
+    network = plan.simulation.network
+    described = f"The network was {NETWORK_NAMES[network]}"
     if plan.simulation.transport != "sim":
-        network, described = "async", "network of real processes, where delays have no bound"
+        network, described = "async", "The network of real processes has no bound on delays"
     if network not in plan.design.networks:
-        broken.append(f"{described}: {name} needs one that is {' or '.join(plan.design.networks)}")
+        needed = " or ".join(NETWORK_NAMES[one] for one in plan.design.networks)
+        broken.append(f"{described}; {name} needs a {needed} one.")
     if "crash" in tolerated and nemesis.most_down > max(f, 1):
         broken.append(
-            f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; {name} tolerates {f}"
+            f"{nemesis.most_down} of {plan.simulation.nodes} nodes were down at one time; {name} tolerates {f}."
         )
     return tuple(broken)

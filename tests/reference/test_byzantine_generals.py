@@ -14,6 +14,7 @@ from reference_impls.protocols.byzantine_generals.node import ATTACK, RETREAT, G
 from reference_impls.protocols.byzantine_generals.traitors import BUGS, STRATEGIES
 from reference_impls.runtime.effects import Note, Send
 from reference_impls.runtime.process import Stable
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import Simulation, protocols
@@ -119,6 +120,7 @@ def test_one_more_is_too_many(nodes: int, strategy: str, rule: str) -> None:
 def test_every_mutant_is_caught_by_its_check(mutant: str) -> None:
     trace = PROTOCOL.simulate(Simulation(4, 0, "sync", mutant=mutant, operations=8), None)
     assert analyze(trace, check=[BUGS[mutant].mutant.caught_by]).verdict is Verdict.VIOLATED
+    assert_blamed(trace, mutant)
 
 
 def test_rounds_stay_together_in_a_long_war() -> None:

@@ -17,6 +17,7 @@ from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.transactions import REST, Outcome, Request
 from tests.oracle import atomic_commit as oracle
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -310,8 +311,9 @@ def test_every_mutant_is_caught_within_ten_seeds(name: str, mutant: str) -> None
     rule = next(m.caught_by for m in protocol.mutants if m.name == mutant)
     for seed in range(10):
         simulation = Simulation(4, seed, protocol.networks[0], mutant=mutant, operations=200)
-        found = analyze(protocol.simulate(simulation, None), check=[rule])
-        if found.verdict is Verdict.VIOLATED:
+        trace = protocol.simulate(simulation, None)
+        if analyze(trace, check=[rule]).verdict is Verdict.VIOLATED:
+            assert_blamed(trace, mutant)
             return
     pytest.fail(f"{mutant} was not caught within 10 seeds")
 
@@ -355,7 +357,8 @@ def test_three_phase_commit_does_not_block_where_two_phase_commit_does() -> None
 @pytest.mark.parametrize("network", [n for n in NETWORKS if n != "sync"])
 def test_other_networks_break_an_assumption_of_three_phase_commit(network: str) -> None:
     trace = THREE.simulate(Simulation(4, 0, network, faults=(), operations=40), None)
-    assert trace.run.broken_assumptions == (f"{network} network: three-phase-commit needs one that is sync",)
+    was = "asynchronous" if network == "async" else "partially synchronous"
+    assert trace.run.broken_assumptions == (f"The network was {was}; three-phase-commit needs a synchronous one.",)
     assert "--network" in (trace.run.command or "")
     assert "--network" not in (THREE.simulate(Simulation(4, 0, "sync", operations=1), None).run.command or "")
 

@@ -148,7 +148,7 @@ def test_a_schedule_that_is_not_there() -> None:
 
 def test_what_is_not_tolerated_is_a_broken_assumption_and_never_a_verdict() -> None:
     trace = RAFT.simulate(Simulation(5, 2, faults=("disk-loss",), operations=300), None)
-    assert trace.run.broken_assumptions == ("disk-loss: raft does not claim to tolerate it",)
+    assert trace.run.broken_assumptions == ("A node lost its disk, which raft does not tolerate.",)
     assert analyze(trace).broken_assumptions == trace.run.broken_assumptions
 
 
@@ -156,7 +156,7 @@ def test_a_majority_that_is_down_at_once_is_a_broken_assumption(tmp_path: Path) 
     crash = "[[fault]]\nat = '200ms'\nfault = 'crash'\nprocess = '{}'\nfor = '300ms'\n"
     path = written(tmp_path, "".join(crash.format(name) for name in ("n1", "n2", "n3")))
     trace = RAFT.simulate(Simulation(5, 1, faults=(path,), operations=300), None)
-    assert trace.run.broken_assumptions == ("3 of 5 nodes were down at one time; raft tolerates 2",)
+    assert trace.run.broken_assumptions == ("3 of 5 nodes were down at one time; raft tolerates 2.",)
     assert analyze(trace).exit_code == 0, "safety does not rest on it"
 
 

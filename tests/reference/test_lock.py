@@ -30,6 +30,7 @@ from reference_impls.protocols.lock.node import LockNode
 from reference_impls.protocols.lock.storage import Storage
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -253,7 +254,7 @@ def test_every_fault_is_tolerated(fault: str) -> None:
 
 def test_a_clock_that_jumps_is_a_broken_assumption() -> None:
     trace = LOCK.simulate(Simulation(3, 3, faults=("clock-step",), operations=80), None)
-    assert trace.run.broken_assumptions == ("clock-step: lock does not claim to tolerate it",)
+    assert trace.run.broken_assumptions == ("A clock jumped, which lock does not tolerate.",)
 
 
 def test_clocks_of_clients_drift_too() -> None:
@@ -276,5 +277,6 @@ def test_a_mutant_is_caught(protocol: Any, mutant: str, caught_by: str) -> None:
     for seed in range(first, first + 5):
         trace = protocol.simulate(Simulation(3, seed, mutant=mutant, operations=operations), None)
         if any(c.verdict is Verdict.VIOLATED for c in analyze(trace, check=[caught_by]).required):
+            assert_blamed(trace, mutant)
             return
     pytest.fail(f"{mutant} was not caught within five seeds from {first} on")

@@ -24,6 +24,7 @@ from reference_impls.protocols.paxos.node import PaxosNode
 from reference_impls.runtime.effects import Effect, Note, Persist, Reply, Send, SetTimer
 from reference_impls.runtime.process import Stable
 from tests.oracle import paxos as oracle
+from tests.reference.blame import assert_blamed
 from tests.reference.idle import is_only_untested
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
@@ -202,5 +203,6 @@ def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) ->
         assert trace.run.claims == PROTOCOL.claims
         result = analyze(trace, check=[BUGS[mutant].mutant.caught_by])
         if result.verdict is Verdict.VIOLATED:
+            assert_blamed(trace, mutant)
             return
     pytest.fail(f"{mutant} was not caught within 20 seeds")

@@ -36,6 +36,7 @@ from reference_impls.workloads.kv import REGISTERS, Quota
 from reference_impls.workloads.kv_store import Command
 from tests.oracle import pbft as oracle
 from tests.oracle import smr
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.protocols import Simulation, protocols
@@ -265,7 +266,8 @@ def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     settings = {"byzantine": "equivocate", "faulty": "f+1"}
     result = analyze(PROTOCOL.simulate(Simulation(4, 1, faults=(), operations=6, settings=settings), None))
     assert "pbft.agreement" in {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
-    assert result.broken_assumptions == ("2 of 4 replicas are faulty (n1 Byzantine, n2 Byzantine); 1 tolerated.",)
+    assert result.broken_assumptions == ("2 of 4 replicas are Byzantine; PBFT tolerates 1.",)
+    assert {violation.broken_assumption for violation in result.violations} == set(result.broken_assumptions)
 
 
 @pytest.mark.parametrize("mutant", BUGS)
@@ -273,5 +275,6 @@ def test_every_mutant_is_caught_by_its_check_within_ten_seeds(mutant: str) -> No
     for seed in range(10):
         trace = PROTOCOL.simulate(Simulation(4, seed, mutant=mutant, operations=40), None)
         if analyze(trace, check=[BUGS[mutant].mutant.caught_by]).verdict is Verdict.VIOLATED:
+            assert_blamed(trace, mutant)
             return
     pytest.fail(f"{mutant} was not caught within ten seeds")

@@ -11,6 +11,7 @@ from click.testing import CliRunner
 
 from reference_impls.catalogue import designs
 from reference_impls.runtime.reference import declared, plan_of
+from tests.reference.blame import assert_blamed
 from tests.reference.idle import is_only_untested
 from tracekit.analysis import analyze
 from tracekit.cli.main import tracekit_command
@@ -30,7 +31,7 @@ def test_a_correct_run_holds(name: str, network: str) -> None:
     result = analyze(protocol.simulate(Simulation(protocol.default_nodes, 5, network, operations=60), None))
     if network in protocol.networks:
         assert result.exit_code == 0, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
-    assert any("network" in told for told in result.broken_assumptions) == (network not in protocol.networks)
+    assert any(" needs a " in told for told in result.broken_assumptions) == (network not in protocol.networks)
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -66,6 +67,20 @@ def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str
     bug = next(m for m in protocol.mutants if m.name == mutant)
     assert bug.caught_by in checks()
     assert any(bug.caught_by in select_checks(claim) for claim in trace.run.claims or ())
+
+
+@pytest.mark.parametrize(("name", "mutant"), [pair for pair in MUTANTS if pair[0] in ("ben-or", "dht")])
+def test_the_first_finding_blames_the_mutant(name: str, mutant: str) -> None:
+    """The other protocols have this test in their own files."""
+    protocol = protocols()[name]
+    caught_by = next(m.caught_by for m in protocol.mutants if m.name == mutant)
+    for seed in range(20):
+        simulation = Simulation(protocol.default_nodes, seed, mutant=mutant, operations=60)
+        result = analyze(trace := protocol.simulate(simulation, None))
+        if any(violation.check == caught_by for violation in result.violations):
+            assert_blamed(trace, mutant, result)
+            return
+    pytest.fail(f"{mutant} was not caught within 20 seeds")
 
 
 @pytest.mark.parametrize("name", NAMES)

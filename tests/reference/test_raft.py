@@ -10,14 +10,14 @@ import pytest
 
 from reference_impls.catalogue import designs, protocols
 from reference_impls.protocols.raft.mutants import BUGS
-from reference_impls.runtime.reference import plan_of
+from reference_impls.runtime.reference import WHAT_HAPPENED, plan_of
 from reference_impls.runtime.reference import simulate as run_design
 from reference_impls.workloads.kv import THINK
 from reference_impls.workloads.kv_workload import SETTLE
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import Replay, rows_of, stale_reads
-from tracekit.execution import Execution, Options
+from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation
-from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -95,7 +95,9 @@ def test_what_the_extensions_are_about_happens_in_runs() -> None:
 def test_leases_rest_on_clocks() -> None:
     for fault in ("clock-drift", "clock-step"):
         simulation = Simulation(3, 1, faults=(fault,), operations=300, settings={"reads": "lease"})
-        assert simulate(simulation).run.broken_assumptions == (f"{fault}: raft does not claim to tolerate it",)
+        assert simulate(simulation).run.broken_assumptions == (
+            f"{WHAT_HAPPENED[fault]}, which raft does not tolerate.",
+        )
         assert simulate(replace(simulation, settings={})).run.broken_assumptions == ()
     kinds = {
         fault for seed in range(30)
@@ -119,7 +121,9 @@ def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> Non
     rows = rows_of(trace)
     broken = Replay(rows).run() | ({"stale-read"} if stale_reads(rows) else set())
     assert ORACLE.get(rule, rule.removeprefix("raft.")) in broken
-    assert checks()[rule].run(Execution(trace), Options()).verdict is Verdict.VIOLATED
+    result = analyze(trace)
+    assert result[rule].verdict is Verdict.VIOLATED
+    assert_blamed(trace, mutant, result)
 
 
 @pytest.mark.parametrize("mutant", BUGS)

@@ -9,6 +9,7 @@ from reference_impls.protocols.lai_yang.node import Count, LaiYangNode
 from reference_impls.runtime.effects import Note, Send
 from reference_impls.workloads.bank import OPENING, Transfer
 from tests.oracle import snapshot as oracle
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of
 from tracekit.analysis import analyze
 from tracekit.errors import TracekitError
@@ -67,6 +68,7 @@ def test_every_mutant_is_caught_within_twenty_seeds(name: str, mutant: str) -> N
         assert trace.run.claims == protocol.claims
         result = analyze(trace)
         if caught_by in [c.check for c in result.required if c.verdict is Verdict.VIOLATED]:
+            assert_blamed(trace, mutant, result)
             return
     pytest.fail(f"{mutant} was not caught within 20 seeds")
 

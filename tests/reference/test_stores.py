@@ -31,6 +31,7 @@ from reference_impls.runtime.effects import Effect, Persist, Reply, Send
 from reference_impls.runtime.process import Stable
 from reference_impls.workloads.kv_store import Command
 from reference_impls.workloads.store_messages import Request, Response
+from tests.reference.blame import assert_blamed
 from tests.reference.oracle import rows_of, stale_reads
 from tracekit.analysis import analyze
 from tracekit.protocols import NETWORKS, Simulation, protocols
@@ -429,6 +430,7 @@ def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: s
     caught_by = next(m.caught_by for m in protocols()[store].mutants if m.name == mutant)
     result = analyze(trace)
     assert caught_by in [c.check for c in result.required if c.verdict is Verdict.VIOLATED]
+    assert_blamed(trace, mutant, result)
 
 
 @pytest.mark.parametrize(("store", "mutant"), [pair for pair in CAUGHT if pair[0] != "abd"])

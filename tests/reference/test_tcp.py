@@ -141,12 +141,12 @@ def test_a_protocol_that_needs_a_bound_on_delay_is_told_that_there_is_none() -> 
     protocol = protocols()[TIMED[0]]
     trace = protocol.simulate(over_tcp(operations=4, network="sync", faults=()), None)
     (broken,) = trace.run.broken_assumptions
-    assert broken == f"network of real processes, where delays have no bound: {TIMED[0]} needs one that is sync"
+    assert broken == f"The network of real processes has no bound on delays; {TIMED[0]} needs a synchronous one."
 
 
 def test_a_lost_disk() -> None:
     trace = RAFT.simulate(over_tcp(3, 100, faults=scripted("lost-disk")), None)
-    assert trace.run.broken_assumptions == ("disk-loss: raft does not claim to tolerate it",)
+    assert trace.run.broken_assumptions == ("A node lost its disk, which raft does not tolerate.",)
     assert any(row.get("name") == "raft.init" and row["kind"] == "restart" for row in rows_of(trace))
 
 

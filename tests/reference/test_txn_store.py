@@ -18,6 +18,7 @@ from reference_impls.protocols.txn_store.shard import LockingShard
 from reference_impls.runtime.cluster import Cluster
 from reference_impls.runtime.process import Stable
 from reference_impls.runtime.reference import declared, plan_of, simulate
+from tests.reference.blame import assert_blamed
 from tracekit.analysis import analyze
 from tracekit.cli.main import main
 from tracekit.inputs.reading import read_trace
@@ -54,6 +55,7 @@ def test_a_mutant_shows_its_anomaly_and_keeps_a_weaker_level(name: str) -> None:
     found = {c.check: c for c in analyze(trace, check=[bug.mutant.caught_by, f"isolation.{kept}"]).checks}
     assert anomaly in {violation.anomaly for violation in found[bug.mutant.caught_by].violations}
     assert found[f"isolation.{kept}"].verdict is Verdict.HOLDS
+    assert_blamed(trace, name)
 
 
 def test_the_older_waits_the_younger_dies_and_a_late_copy_takes_no_lock() -> None:

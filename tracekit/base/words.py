@@ -35,6 +35,11 @@ def with_subjects(text: str, processes: Container[str]) -> str:
     return re.sub(r"(?:^|(?<=\. ))(\d+)(?=,? |'s )((?:, \S+)* and )?", subject, text)
 
 
+def as_sentence(text: str) -> str:
+    """Ends a statement with a full stop. Its start stays as it is, since that may be a name."""
+    return text if text.endswith(".") else f"{text}."
+
+
 def plural(unit: str) -> str:
     """``commits``, ``log entries``, ``processes``."""
     if unit.endswith("y") and unit[-2] not in "aeiou":

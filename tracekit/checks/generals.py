@@ -11,7 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.base.words import both, count, listed
+from tracekit.base.words import both, count
 from tracekit.results import Violation
 from tracekit.rules.answers import answer
 from tracekit.rules.facts import Facts, first_difference
@@ -94,12 +94,8 @@ class Generals(Timeline):
         n = self.trace.run.n or len(unique(self.process[self.named("generals.init", "generals.obey")]))
         if 3 * len(traitors) < n:
             return ()
-        who = f"{listed(traitors)} {'are traitors' if traitors[1:] else 'is a traitor'}"
-        return (
-            Statement(
-                Assumed.FAULTS, f"{who} among {count(n, 'general')}: oral messages need more than {3 * len(traitors)}."
-            ),
-        )
+        who = f"{len(traitors)} of {count(n, 'general')} {'are traitors' if traitors[1:] else 'is a traitor'}"
+        return (Statement(Assumed.FAULTS, f"{who}; oral messages tolerate {max(n - 1, 0) // 3 or 'none'}."),)
 
 
 @rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle")

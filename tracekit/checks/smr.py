@@ -326,6 +326,7 @@ def exactly_once(machines: Machines) -> Finding:
         int(of_client.sum()),
         range(len(repeated)),
         describe,
+        locate=steps.at[repeated.at].take,
         reasons=machines.without_index("command"),
         rests_on=machines.rests_on
         if is_recorded(machines.execution, "smr.executed")

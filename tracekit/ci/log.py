@@ -6,9 +6,10 @@ import re
 import shlex
 
 from tracekit.base.words import clean, count, wrapped
+from tracekit.blame import causes_first
 from tracekit.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
-from tracekit.report.terminal import LABEL, causes_first, render
+from tracekit.report.terminal import LABEL, render
 
 FEW_RUNS = 3
 """With more runs than this, a run that holds gets a single line."""

@@ -15,10 +15,11 @@ from typing import Any, NamedTuple
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean, count
+from tracekit.blame import causes_first
 from tracekit.errors import TracekitError
 from tracekit.inputs.paths import relative
 from tracekit.report.finding import sentences
-from tracekit.report.terminal import causes_first, explain
+from tracekit.report.terminal import explain
 from tracekit.results import CheckResult, Result, Verdict
 
 

@@ -102,11 +102,14 @@ class SessionHistory(History):
     assumes: tuple[Guess, ...]
     first: FirstReads | None
 
-    def tied(self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any]) -> Violation:
-        """Builds a violation from the edges between its operations. The read that completed last is the culprit."""
+    def tied(
+        self, anomaly: str, summary: str, ties: Iterable[Tie], facts: Mapping[str, Any], culprit: int | None = None
+    ) -> Violation:
+        """Builds a violation from the edges between its operations. The default culprit is the last read to end."""
         plain = [(int(one), int(other), reason) for one, other, reason in ties]
         shown = dict.fromkeys(operation for one, other, _ in plain for operation in (one, other))
-        culprit = max(shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o])))
+        if culprit is None:
+            culprit = max(shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o])))
         violation = self.violation(anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts)
         picture = {
             "picture": "causality",

@@ -111,7 +111,8 @@ class Merged:
 
     def result(self) -> CheckResult:
         """Violated if one part is, else unknown if one is, and else it holds."""
-        result = self.sums
+        # `tracekit.blame` turns these times into ranks.
+        result = replace(self.sums, position=self.moments[0]) if self.moments else self.sums
         # That a part had nothing to examine is not true of the run.
         if self.held or (self.parts > 1 and result.suspected):
             reasons = tuple(reason for reason in result.reasons if code_of(reason) != Why.NOTHING_EXAMINED)

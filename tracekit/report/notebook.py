@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Unpack
 
 from tracekit.api import Settings, result_of
 from tracekit.base.immutable import immutable_value
+from tracekit.blame import causes_first
 from tracekit.execution import Execution
 from tracekit.inputs.values import Source
 from tracekit.report.sketch import RED, sketch
-from tracekit.report.terminal import causes_first, extent, gist, render
+from tracekit.report.terminal import extent, gist, render
 from tracekit.results import Result, Verdict
 
 if TYPE_CHECKING:

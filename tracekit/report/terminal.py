@@ -7,7 +7,8 @@ from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
 from tracekit.base.words import clean, count, singular, wrapped
-from tracekit.consistency.ladder import RELATED, any_violated, implied
+from tracekit.blame import causes_first
+from tracekit.consistency.ladder import RELATED, any_violated
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import tally
@@ -78,19 +79,6 @@ def explain(check: CheckResult, result: Result) -> str:
 def render_violation(violation: Violation, style: Style, width: int) -> str:
     """Renders one violation under the name of its check."""
     return _violated_block(CheckResult(violations=(violation,), check=violation.check), style, width, 1)
-
-
-def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
-    """Sorts checks for presentation. A violation with known consequences explains the others, so it comes first.
-
-    Among isolation levels the weakest comes first, because violating it is the most serious.
-    """
-
-    def rank(check: CheckResult) -> tuple[bool, int]:
-        height = len(implied(check.check)) if check.check.startswith("isolation.") else 0
-        return not (check.violations and check.violations[0].damage), height
-
-    return sorted(checks, key=rank)
 
 
 def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) -> str:

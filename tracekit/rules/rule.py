@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field, replace
 from functools import wraps
+from itertools import groupby
 from typing import Any, Protocol, TypeVar
 
 import numpy as np
@@ -24,6 +25,7 @@ from tracekit.rules.check import check
 from tracekit.rules.facts import Facts, Groups
 from tracekit.rules.fields import ORDER_FIELDS, domain_occurs, missing_fields
 from tracekit.rules.gaps import Gaps
+from tracekit.rules.witness import clock_at
 
 MAX_NAMED = 20
 """The most members of a list that a finding names."""
@@ -65,6 +67,7 @@ class Finding:
     unit: what one case is called, if that differs from the rule's usual unit.
     by_unit: how many cases of each sort were examined, if there are several sorts.
     uncompared: why nothing was compared, if other parts of the run have other processes.
+    locate: the positions of some broken cases. If there are too many to describe, it lets the earliest be chosen.
     rests_on, method, facts, remark, remarkable, certificate, broken_assumptions, suspected: see `CheckResult`.
     """
 
@@ -86,6 +89,7 @@ class Finding:
     broken_assumptions: tuple[Statement, ...] = ()
     suspected: tuple[Violation, ...] = ()
     uncompared: Statement | None = None
+    locate: Callable[[Sequence[Any]], Int64] | None = None
     remarkable: bool = False
 
 
@@ -116,7 +120,8 @@ def every(
         return [] if certain is None else broken[certain[broken]].tolist()
 
     examined = (len(cases) if examined is None else examined) - len(undecided)
-    return Finding(examined, broken.tolist(), describe, proven, undecided, why, **more)
+    locate = cases.at.take
+    return Finding(examined, broken.tolist(), describe, proven, undecided, why, locate=locate, **more)
 
 
 def never(
@@ -185,12 +190,18 @@ def compared(finding: Finding, groups: Groups[Any], process: Int64, subject: str
 def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
     """Combines several findings into one, in order. `unit` names a case of any of them; for `more`, see `Finding`."""
     undecided = [reason for finding in findings for reason in _describe_undecided(view, finding, unit)]
+
+    def locate(pairs: Sequence[tuple[Finding, Any]]) -> Int64:
+        groups = (list(group) for _, group in groupby(pairs, key=lambda pair: id(pair[0])))
+        return np.concatenate([_positions(group[0][0], [case for _, case in group]) for group in groups])
+
     return Finding(
         more.pop("examined", sum(finding.examined for finding in findings)),
         [(finding, case) for finding in findings for case in finding.broken],
         lambda pair: pair[0].describe(pair[1]),
         lambda: [(finding, case) for finding in findings for case in finding.certain()],
         reasons=(*more.pop("reasons", ()), *(reason for finding in findings for reason in finding.reasons), *undecided),
+        locate=locate,
         **more,
     )
 
@@ -281,8 +292,7 @@ def _result(
         reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
     if finding.uncompared and (outline := view.execution.trace.outline) and outline.by_column:
         reasons = (*reasons, finding.uncompared)
-    listed = explained.broken[: view.execution.options.listed]
-    violations = [finding.describe(case) for case in listed] if finding.describe else []
+    violations = [finding.describe(case) for case in _earliest(view, explained)] if finding.describe else []
     if violations and not view.execution.derive(Gaps).could_hide_a_line:
         violations = [replace(violation, unless="") for violation in violations]
     return CheckResult(
@@ -300,6 +310,23 @@ def _result(
         rests_on=finding.rests_on,
         broken_assumptions=finding.broken_assumptions,
     )
+
+
+def _earliest(view: View, finding: Finding) -> Sequence[Any]:
+    """The broken cases to describe, in the rule's order. The earliest one is always among them."""
+    broken, most = finding.broken, view.execution.options.listed
+    if len(broken) <= most or most < 1:
+        return broken[:most]
+    at = _positions(finding, broken)
+    if not len(known := np.flatnonzero((at >= 0) & (at < len(view.execution.trace)))):
+        return broken[:most]
+    earliest = int(known[np.argmin(clock_at(view.execution.trace, view.rows_at(at[known])))])
+    return broken[:most] if earliest < most else [*broken[: most - 1], broken[earliest]]
+
+
+def _positions(finding: Finding, cases: Sequence[Any]) -> Int64:
+    """Where some broken cases are; -1 if the finding does not say."""
+    return finding.locate(cases) if finding.locate else np.full(len(cases), -1)
 
 
 def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statement, ...]:

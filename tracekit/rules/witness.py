@@ -8,10 +8,11 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
 from tracekit.results import Edge, Violation
+from tracekit.trace.trace import Trace
 
 
 def violation(
@@ -53,6 +54,15 @@ def _to_json(value: Any) -> Any:
     if isinstance(value, np.ndarray | np.generic):
         return value.tolist()
     return [_to_json(member) for member in value] if isinstance(value, list | tuple) else value
+
+
+def clock_at(trace: Trace, rows: Int64) -> Int64:
+    """The times of some rows by the best clock that all of them have; 0 for all if there is none."""
+    for name in ("true_time_ns", "index", "time_ns"):
+        column = trace.get(name)
+        if column is not None and column.texts is None and bool(column.has(rows).all()):
+            return column.gather(rows, np.int64)
+    return np.zeros(len(rows), np.int64)
 
 
 def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:

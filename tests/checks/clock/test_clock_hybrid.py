@@ -304,7 +304,7 @@ class TestWhatIsSaid:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)]))
         (violation,) = found.violations
         assert violation.summary == (
-            "b:1 has hybrid time (91, 0). It must be greater than that of its send, a:1, which is (100, 1)."
+            "The hybrid time of b:1 is (91, 0), should be at least (100, 2). Its send, a:1, has (100, 1)."
         )
         assert [e.event for e in violation.events] == ["a:1", "b:1"]
         assert violation.facts == {

@@ -167,4 +167,4 @@ def test_moved_keys_are_measured_against_their_even_share() -> None:
         builder.add({"kind": "internal", "index": i, **row})
     result = check(builder.build(), "movement")
     assert result.verdict is Verdict.HOLDS and result.facts["share expected"] == 0.1
-    assert result.broken_assumptions and result.broken_assumptions[0].startswith("even hashing: each node")
+    assert result.broken_assumptions and result.broken_assumptions[0].startswith("A node that joined or left moved")

@@ -215,7 +215,7 @@ def test_messages_that_are_listed_by_names_that_nobody_records() -> None:
 def test_crashes_are_a_broken_assumption() -> None:
     result = judge([*right(), {"process": "b", "kind": "crash"}])
     assert result.verdict is Verdict.HOLDS
-    assert result.broken_assumptions == ("b crashed; the algorithm assumes that no process does",)
+    assert result.broken_assumptions == ("b crashed, which the algorithm does not tolerate.",)
 
 
 def test_others_than_those_of_the_snapshot_do_not_matter() -> None:

@@ -153,15 +153,13 @@ class HybridClocks(LogicalClocks):
         if code == WRONG_COUNT:
             free = cause < 0 or not self.bound[row] or not self.counts
             expected = "at least 0" if free else str(count + 1 if int(self.physical[row]) == before else 0)
-            after = f", after {self.stamp(cause)} at {self.event(cause)}" if cause >= 0 else ""
-            sentence = f"{self.event(row)} has hybrid time {stamp}{after}. Its count must be {expected}."
+            right = f"({self.physical[row]}, {expected})"
+            why = f" It follows {self.event(cause)}, which has {self.stamp(cause)}." if cause >= 0 else ""
         else:
             expected = f"at least {reading}" if code == BEHIND else f"at most {max(reading, before)}"
             heard = f" and it had heard of {before} ({self.event(cause)})" if code == AHEAD else ""
-            sentence = (
-                f"{self.event(row)} has hybrid time {stamp}, but {self.process(row)}'s clock showed {reading}{heard}. "
-                f"Its physical part must be {expected}."
-            )
+            right, why = f"({expected}, …)", f" The clock of {self.process(row)} showed {reading}{heard}."
+        sentence = self.should_be(row, "hybrid time", stamp, right) + why
         return Account(sentence, [cause], {"recorded": stamp, "expected": expected})
 
 

@@ -98,8 +98,8 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
         row, cause = int(rows[i]), int(edges.sources[early][first[i]])
         account = clocks.not_greater(row, cause, "Lamport", lambda r: int(clock[r]), int(clock[cause]) + 1)
         sentence = (
-            f"{clocks.event(row)} has Lamport time {clock[row]}. Its vector clock shows that it follows "
-            f"{clocks.event(cause)}, so it must be greater than {clock[cause]}."
+            f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} Its vector clock shows that it follows "
+            f"{clocks.event(cause)}, which has {clock[cause]}."
         )
         return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
 
@@ -145,8 +145,8 @@ def _violation(clocks: LamportClocks, row: int) -> Violation:
     which = f"each of the {len(fitting):,} sends that may be its own" if len(fitting) > 1 else "the only send that fits"
     account = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
     sentence = (
-        f"{clocks.event(row)} has Lamport time {clock[row]}. It must be greater than that of its send, but {which} has "
-        f"at least {clock[first]} ({clocks.event(first)})."
+        f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} It must be greater than that of its send, "
+        f"but {which} has at least {clock[first]} ({clocks.event(first)})."
     )
     return clocks.report(NOT_AFTER_SEND, replace(account, sentence=sentence), row, 0)
 

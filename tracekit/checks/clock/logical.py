@@ -308,15 +308,17 @@ class LogicalClocks(RowView):
 
     def not_greater(self, row: int, cause: int, noun: str, stamp: Callable[[int], Any], expected: Any) -> Account:
         """Describes an event whose timestamp does not exceed that of its cause."""
-        whose = f"{self.event(cause)} before it"
-        if cause == self.messages.send_of[row]:
-            whose = f"its send, {self.event(cause)}"
-        elif self.timed.restarted[row]:
-            whose += f", even though {self.process(row)} restarted in between"
+        is_send = cause == self.messages.send_of[row]
         same = "also " if stamp(row) == stamp(cause) else ""
-        sentence = f"{self.event(row)} has {noun} time {stamp(row)}. It must be greater than that of {whose}, which is "
+        why = f"{'Its send' if is_send else 'The event before it'}, {self.event(cause)}, {same}has {stamp(cause)}."
+        if not is_send and self.timed.restarted[row]:
+            why += " A restart must not reset the clock."
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}
-        return Account(f"{sentence}{same}{stamp(cause)}.", [cause], facts)
+        return Account(f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts)
+
+    def should_be(self, row: int, noun: str, recorded: object, expected: object) -> str:
+        """``The vector clock of b:0 is [1, 1], should be [2, 1].``"""
+        return f"The {noun} of {self.event(row)} is {recorded}, should be {expected}."
 
     def _describe_seq(self, row: int, code: int) -> Account:
         """Describes a sequence number that two events have, or that none has."""

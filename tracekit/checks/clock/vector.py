@@ -52,6 +52,8 @@ SUMMARIES = {
     RESTARTED: "{event} knows {here} of {name}, but {earlier} knew {known}. A restart must not reset the clock.",
 }
 """The summary for each error code. ``{here}`` becomes, for example, ``5 events``."""
+MAX_SHOWN = 12
+"""A summary spells out vectors of up to this many components."""
 
 
 class VectorClocks(CountingClocks):
@@ -261,8 +263,33 @@ class VectorClocks(CountingClocks):
             event=self.event(row), here=count(here, "event"), name=name, process=process, known=known, brought=brought,
             wanted=wanted, earlier=self.event(earlier),
         )  # fmt: skip
-        facts = {"component": name, "recorded": here, "expected": wanted}
+        facts: dict[str, object] = {"component": name, "recorded": here, "expected": wanted}
+        if not (code == FROM_THE_FUTURE and own) and trace.components <= MAX_SHOWN:
+            clock, right, is_exact = self._corrected(row, component, wanted)
+            if right != clock:
+                expected = right if is_exact else f"at least {right}"
+                sentence = (
+                    f"{self.should_be(row, 'vector clock', clock, expected)} It{sentence[len(self.event(row)) :]}"
+                )
+                facts |= {"recorded clock": clock, "expected clock": right}
         return Account(sentence, [r for r in (earlier, send) if r >= 0], facts)
+
+    def _corrected(self, row: int, component: int, wanted: int) -> tuple[list[int], list[int], bool]:
+        """An event's vector, the nearest right one, and whether the recording rules out larger ones.
+
+        component, wanted: the component that is wrong, and its right value.
+        """
+        clock = self.column.at(row) or []
+        every = np.arange(max(len(clock), self.trace.components))
+        rows, own = np.full(len(every), row), every == self.trace.process[row]
+        here, before = self.entries(rows, every), self.timed.before[rows]
+        least = np.maximum(self.entries(before, every), self.entries(self.sends(rows), every))
+        least += own & self.convention.must[self.trace.kind[row]] & (before >= 0)
+        too_low, too_high, _ = self._off(rows, every)
+        right = np.where(too_low | too_high, least, here)
+        right[component] = wanted if here[component] > wanted else least[component]
+        unseen = self.learned[row] or self.timed.missed[row] or self.sends(rows)[0] != self.messages.send_of[row]
+        return here.tolist(), right.tolist(), not unseen or bool((right < here).any())
 
 
 @immutable

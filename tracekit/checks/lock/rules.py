@@ -255,7 +255,7 @@ def timestamp_order(locks: Locks) -> Finding:
             "granted-out-of-order",
             f"{one} was granted {lock} with timestamp {pair.number[0]} before {two} with timestamp {pair.number[1]}. "
             f"Earlier timestamps come first.{skew_note(skew)}",
-            [(at, locks.text(at)) for at in pair.at],
+            [(pair.at[1], f"{locks.text(pair.at[1])} (later)"), (pair.at[0], locks.text(pair.at[0]))],
             facts={"lock": lock, "holders": [one, two], "timestamps": pair.number, **skew},
         )
 

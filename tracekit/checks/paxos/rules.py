@@ -52,11 +52,11 @@ def validity(paxos: Paxos) -> Finding:
             )
         else:
             what = f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had put forward."
-            what += f" {paxos.name(learners[0])} learned it to be chosen." if len(learners) else ""
+            what += "".join(f" {paxos.name(one)} learned that it is chosen ({paxos.event(one)})." for one in learners)
         return paxos.violation(
             "value-never-put-forward",
             f"{paxos.name(at)} {what}",
-            paxos.order_witness([(a, paxos.text(a)) for a in dict.fromkeys([at, *learners])]),
+            [(at, paxos.text(at))],
             facts={**paxos.about(value), "value": name, "learned": len(learners) > 0},
         )
 
@@ -111,8 +111,12 @@ def agreement(paxos: Paxos) -> Finding:
                 continue
             mine = chosen.facts
             mine = mine[(mine.instance == pair.instance[0]) & (mine.ballot == ballot) & (mine.value == value)]
+            # The acceptors only follow the proposal, so it is the proposal that conflicts with the other value.
+            proposal = paxos.own(paxos.requests)
+            proposal = proposal[proposal.among(mine, "instance", "ballot", "value")].at[:1]
+            events += [(a, f"proposes {name}, ballot {ballot}") for a in proposal]
             events += [(a, f"accepts {name}, ballot {ballot}") for a in mine.at[: group.majority]]
-            deciding.append(events[-1][0])
+            deciding.append(proposal[0] if len(proposal) else events[-1][0])
             voters = [paxos.names[p] for p in mine.process[: group.majority]]
             how.append(f"{abbreviate(name)} was accepted by {listed(voters)}, a majority")
         return paxos.violation(
@@ -193,9 +197,12 @@ def promise_monotonic(paxos: Paxos) -> Finding:
                    "restarted": len(restarts) > 0},
         )  # fmt: skip
 
-    cases = [first[[i]] for i in range(len(first))]
+    cases = list(range(len(first)))
     why = Statement(Why.ORDER_UNKNOWN, "it is not recorded whether it was accepted before the promise")
-    return Finding(len(acts) - len(vague), cases, describe, lambda: cases, vague.at, why, reasons=reasons)
+    return Finding(
+        len(acts) - len(vague), cases, lambda case: describe(first[[case]]), lambda: cases,
+        vague.at, why, reasons=reasons, locate=first.at.take,
+    )  # fmt: skip
 
 
 def _acts(paxos: Paxos) -> _Act:
@@ -447,7 +454,8 @@ def abbreviate(name: str, limit: int = 60) -> str:
 @paxos_rule("paxos.unique-ballot", "ballot", method="ballots by instance")
 def unique_ballot(paxos: Paxos) -> Finding:
     """In one instance, a ballot belongs to one proposer, is started once, and has one value."""
-    proposers = (paxos.begun + paxos.requests).first("instance", "ballot", "process")
+    steps = paxos.begun + paxos.requests
+    proposers = (paxos.own(steps) + steps).first("instance", "ballot", "process")  # Its own event, not a receiver's.
     proposers = proposers[proposers.process >= 0]
     for_all, for_one = proposers[proposers.instance == ALL], proposers[proposers.instance != ALL]
     which, of = for_one.join(for_all, "ballot")  # A proposer in one instance may have started that ballot for all.

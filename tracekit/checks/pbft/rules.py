@@ -41,10 +41,14 @@ def resilience(p: Pbft) -> Finding:
     faults = ", ".join(f"{name} {why}" for name, why in wrong.items())
     verb = "is" if len(wrong) == 1 else "are"
     remark = f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; {p.f} tolerated"
-    broken = [Statement(Assumed.FAULTS, f"{remark}.")] if len(wrong) > p.f else []
+    what = "Byzantine" if "crashed for good" not in wrong.values() else f"faulty ({faults})"
+    too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}; PBFT tolerates {p.f}."
+    broken = [Statement(Assumed.FAULTS, too_many)] if len(wrong) > p.f else []
     if p.n < 3 * p.f + 1:
         broken.append(
-            Statement(Assumed.FAULTS, f"{p.n} replicas cannot tolerate {p.f} Byzantine ones: that takes {3 * p.f + 1}.")
+            Statement(
+                Assumed.FAULTS, f"There are {p.n} replicas; PBFT needs {3 * p.f + 1} to tolerate {count(p.f, 'fault')}."
+            )
         )
     return Finding(
         0 if broken else p.n, remark=remark, facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},

@@ -36,7 +36,7 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield forbid(
         s, c, "marker-before-recording",
         "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. The state comes first.",
-        "marker_sent sender_recorded", marker < state, absent="sender_recorded",
+        "sender_recorded marker_sent", marker < state, absent="sender_recorded",
     )  # fmt: skip
     yield forbid(
         s, c, "marker-not-sent",
@@ -48,7 +48,7 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s, c, "message-before-marker",
         "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must go "
         "first: {q} takes what comes before it for older than the snapshot.",
-        "sender_recorded further_sent marker_sent", (state < marker) & (marker < UNRECORDED) & (further < marker),
+        "sender_recorded marker_sent further_sent", (state < marker) & (marker < UNRECORDED) & (further < marker),
     )  # fmt: skip
 
 
@@ -60,7 +60,7 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s, c, "recorded-late",
         "{q} received a marker of snapshot {s} and went on with other messages before it recorded its state. A process "
         "records its state on the first marker.",
-        "marker_received went_on receiver_recorded", (marker < further) & (further < state),
+        "marker_received receiver_recorded went_on", (marker < further) & (further < state),
         absent="receiver_recorded", subject="receiver",
     )  # fmt: skip
     yield forbid(
@@ -99,13 +99,13 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s, c, "marker-overtook-message",
         "{q} received the marker of snapshot {s} before {messages}, which {p} had sent earlier. The algorithm needs "
         "channels that keep the order.",
-        "sent marker_sent marker_received received", s.traffic.late(c, c.marker_sent, c.marker_received),
+        "sent marker_sent received marker_received", s.traffic.late(c, c.marker_sent, c.marker_received),
     )  # fmt: skip
     yield forbid(
         s, c, "message-overtook-marker",
         "{q} received {messages} before the marker of snapshot {s}, which {p} had sent earlier. The algorithm needs "
         "channels that keep the order.",
-        "marker_sent sent received marker_received", s.traffic.early(c, c.marker_sent, c.marker_received),
+        "marker_sent sent marker_received received", s.traffic.early(c, c.marker_sent, c.marker_received),
     )  # fmt: skip
 
 
@@ -122,7 +122,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield forbid(
         s, c, "channel-closed-early",
         "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. What arrives until then belongs "
-        "to the channel's state.", "channel_recorded marker_received", state < marker, absent="marker_received",
+        "to the channel's state.", "marker_received channel_recorded", state < marker, absent="marker_received",
     )  # fmt: skip
     c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])

@@ -92,7 +92,7 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
     """Combines the findings of an algorithm's rules with those about the global state.
 
-    One inconsistent cut comes first, because it is the easiest to understand. After that, causes precede their effects.
+    One inconsistent cut is always described, because it shows the harm. After that, causes precede their effects.
     """
     if s.cyclic:
         return Finding(0)
@@ -160,7 +160,7 @@ def _crashes(s: Snapshots) -> tuple[Statement, ...]:
     crashed = unique(s.process[s.kind(Kind.CRASH, Kind.RESTART)])
     names = [s.names[p] for p in crashed[s.members[crashed]]]
     return (
-        (Statement(Assumed.FAULTS, f"{listed(names)} crashed; the algorithm assumes that no process does"),)
+        (Statement(Assumed.FAULTS, f"{listed(names)} crashed, which the algorithm does not tolerate."),)
         if names
         else ()
     )

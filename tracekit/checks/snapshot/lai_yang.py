@@ -92,12 +92,12 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     yield rule(
         "red-before-recording", color > sender, color,
         "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. Until then it sends white "
-        "messages.", "sent sender_recorded", absent="sender_recorded",
+        "messages.", "sender_recorded sent", absent="sender_recorded",
     )  # fmt: skip
     yield rule(
         "red-message-taken-white", color > receiver, color,
         "{q} took the red {messages} from {p} before it recorded its state for snapshot {s}. A process records its "
-        "state before it takes a red message.", "sent received receiver_recorded", absent="receiver_recorded",
+        "state before it takes a red message.", "sent receiver_recorded received", absent="receiver_recorded",
     )  # fmt: skip
 
 

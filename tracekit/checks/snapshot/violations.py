@@ -97,7 +97,9 @@ def describe_violation(
         facts["messages"] = list(messages)
     they = "it was" if len(messages) == 1 else "they were"
     words |= {"p": p, "q": q, "s": snapshot, "messages": name_messages(messages), "they_were": they}
-    events = [(at, s.text(at)) for at in dict.fromkeys(positions.tolist()) if at < UNRECORDED]
+    shown = [at for at in dict.fromkeys(positions.tolist()) if at < UNRECORDED]
+    later = [at for at in shown if at > shown[-1] and s.process[at] == s.process[shown[-1]]]  # It was done too early.
+    events = [(at, s.text(at) + (" (later)" if at in later else "")) for at in shown]
     return s.violation(anomaly, sentence.format(**words), events, facts, missing=missing.format(**words))
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 import numpy as np
@@ -16,7 +15,8 @@ from tracekit.consistency.history import BEFORE
 from tracekit.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history, why_not
 from tracekit.consistency.staleness.measure import CLOCKS, staleness_of
 from tracekit.execution import Execution, Options
-from tracekit.history.sessions import READS
+from tracekit.history.operations import NEVER
+from tracekit.history.sessions import READS, UNWRITTEN
 from tracekit.results import CheckResult, Violation
 
 MAX_SHOWN = 5
@@ -158,8 +158,9 @@ def _remark(facts: dict[str, Any]) -> str:
     within = facts["visible_within"]
     if not within["stale_reads"]:
         return ""
-    time = f" and {duration(within['time_ns'])}" if "time_ns" in within else ""
-    return f"a write was missed by a session for up to {within['operations']:,} of its operations{time}"
+    operations = count(within["operations"], "operation")
+    took = f"{duration(within['time_ns'])} ({operations})" if "time_ns" in within else operations
+    return f"a write took up to {took} to become visible to a client"
 
 
 def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violation:
@@ -169,23 +170,33 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
     for place in places.tolist():
         by_value.setdefault(int(final.value[place]), []).append(place)
     replicas = {v: list(dict.fromkeys(final.names[int(final.replica[p])] for p in ps)) for v, ps in by_value.items()}
-    # Assume that the replicas were converging on the most common value, other than the initial one.
-    most = Counter({v: len(names) for v, names in replicas.items() if v}).most_common(1)
-    laggards = [name for v, names in replicas.items() if not most or v != most[0][0] for name in names]
     of, written = history.sessions.operation, int(final.last_write[key])
+    sources = {v: int(history.sessions.source[final.entry[ps[0]]]) for v, ps in by_value.items() if v}
+
+    def how_recent(value: int) -> tuple[bool, int, int]:
+        """Values that the last write overwrote rank lowest. Among the others, the replicas' majority decides."""
+        source = sources[value]
+        end = int(history.operations.end[of[source]]) if source >= 0 else NEVER
+        is_current = source != UNWRITTEN and end >= history.operations.start[written]
+        return bool(is_current), len(replicas[value]), end
+
+    newest = max(sources, key=how_recent, default=None)
+    lagging = [v for v in by_value if v != newest] or list(by_value)
+    laggards = [name for v, names in replicas.items() if v != newest for name in names]
     words = {v: history.answer(of[final.entry[ps[0]]]) for v, ps in by_value.items()}
     clauses = [f"{words[v]} ({', '.join(names[:MAX_SHOWN])})" for v, names in list(replicas.items())[:MAX_SHOWN]]
     where = history.key_name(key)
     if len(by_value) > 1:
-        text = f"After the last write to {where} the replicas still answer differently: {', '.join(clauses)}."
+        text = f"After the last write to {where} the replicas still return different values: {', '.join(clauses)}."
     else:
         why = "which nobody wrote" if final.unwritten[places[0]] else "the initial value: what was written is lost"
         text = f"After the last write to {where} everybody reads {clauses[0]}, {why}."
-    reads = [int(of[final.entry[ps[-1]]]) for ps in list(by_value.values())[:MAX_SHOWN]]
+    shown = dict.fromkeys([lagging[0], *by_value])
+    reads = [int(of[final.entry[by_value[v][-1]]]) for v in list(shown)[:MAX_SHOWN]]
     facts = {
         "key": history.sessions.names[key],
         "values": {words[v]: names[:MAX_LISTED] for v, names in replicas.items()},
         "laggards": laggards[:MAX_LISTED],
     }
     ties = [(written, read, BEFORE) for read in reads]
-    return history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts)
+    return history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0])

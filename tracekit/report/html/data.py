@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.statements import code_of, facts_of
+from tracekit.blame import causes_first
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import checks
@@ -29,7 +30,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
-from tracekit.report.terminal import causes_first, measured
+from tracekit.report.terminal import measured
 from tracekit.results import CheckResult, Result, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.schema import Kind

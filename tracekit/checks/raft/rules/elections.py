@@ -41,7 +41,7 @@ def term_monotonic(raft: Raft) -> Finding:
         )
 
     compared = bool(((term >= 0) & (old >= 0)).any())
-    return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell)
+    return Finding(len(unique(term[term >= 0])) if compared else 0, fell, describe, lambda: fell, locate=np.array)
 
 
 @raft_rule("raft.election-safety", "election", TERM, ROLE, method="leaders by term")
