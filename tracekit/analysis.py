@@ -30,6 +30,8 @@ from tracekit.version import TOOL
 from tracekit.weighing import guesses_of_run, weigh
 
 Progress = Callable[[str, int, int], None]
+NOT_CHECKED = "not-checked"
+"""The name of the only check in the result of a run whose turn never came."""
 
 
 def analyze(
@@ -68,6 +70,14 @@ def analyze(
     results = weigh(results, execution, lambda other, only: _judge(request, other, progress, only)[0])
     result = conclude(request, execution, results, not_checked, digest.result())
     return replace(result, seconds=time.perf_counter() - started, command=command)
+
+
+def unchecked(trace: Trace) -> Result:
+    """The result of a run that was left out because of Ctrl-C. It is unknown, so that nothing takes it for a pass."""
+    why = Statement(Why.INTERRUPTED, "interrupted before this run was checked")
+    return Result(
+        _summarize(trace, ""), (CheckResult(reasons=(why,), check=NOT_CHECKED, required=True),), (), tool=TOOL
+    )
 
 
 def conclude(

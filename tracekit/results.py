@@ -238,7 +238,7 @@ class CheckResult:
     required: bool = False
     implied_by: str | None = None
     seconds: float = 0.0
-    remarkable: bool = field(default=False, kw_only=True, compare=False)
+    remarkable: bool = field(default=True, kw_only=True, compare=False)
     common_cause: str = field(default="", kw_only=True, compare=False)
     position: int = field(default=0, kw_only=True, compare=False)
     consequence_of: str | None = field(default=None, kw_only=True, compare=False)

@@ -256,7 +256,8 @@ def cap(p: Partitions) -> Finding:
         "given_up": _given_up(without, behind),
         "longest": [_describe_split(p, split, without, behind) for split in _longest(p)],
     }
-    return Finding(len(p.splits), facts=facts, remark=_remark(p, without, len(waiting), behind))
+    remark = _remark(p, without, len(waiting), behind)
+    return Finding(len(p.splits), facts=facts, remark=remark, remarkable=bool(facts["given_up"]))
 
 
 def _given_up(without: Requests, behind: Requests | None) -> list[str]:

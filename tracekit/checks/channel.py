@@ -113,7 +113,7 @@ def delivery(c: Channels) -> Finding:
     facts = _facts(c)
     examined = {"sent": facts["sent"], "received": facts["received"]} if facts["received"] or reliable else {}
     return together(
-        c, "message", *rules, by_unit=examined, facts=facts,
+        c, "message", *rules, by_unit=examined, facts=facts, remarkable=False,
         remark=_remark(facts), method="message ids" + (", reliable channels declared" if reliable else ""),
     )  # fmt: skip
 
@@ -314,7 +314,7 @@ def fifo(c: Channels) -> Finding:
     }
     remark = f"{count(len(late), 'message')} overtaken" if len(late) else ""
     if not _fifo_declared(c.execution):
-        return Finding(len(receipts), facts=facts, remark=remark)
+        return Finding(len(receipts), facts=facts, remark=remark, remarkable=False)
     facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
     remark += f"{', ' if remark else ''}{lost:,} lost, since later ones arrived" if lost else ""
     late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
@@ -331,6 +331,7 @@ def fifo(c: Channels) -> Finding:
         examined=len(receipts),
         facts=facts,
         remark=remark,
+        remarkable=bool(lost),
         reasons=()
         if len(receipts)
         else (Statement(Why.NOTHING_EXAMINED, "no message was received that was sent only once"),),

@@ -80,7 +80,7 @@ def physical(times: Times) -> Finding:
     """Physical clocks differ by no more than declared. This also measures their offsets and rates."""
     facts, remark = _measure(times) if len(times.readings) else ({}, "")
     if not _declared(times.execution) or not times.trace.is_kind(Kind.RECEIVE).any():
-        return Finding(0, facts=facts, remark=remark)
+        return Finding(0, facts=facts, remark=remark, remarkable=False)
     compared, early, causes = _too_early(times)
     if not compared:
         why = Statement(
@@ -102,7 +102,7 @@ def physical(times: Times) -> Finding:
             f"{duration(bound)}.", (cause, row), {"difference_ns": behind, "declared_ns": bound},
         )  # fmt: skip
 
-    return never(Facts(early[order]), describe, examined=compared, facts=facts, remark=remark)
+    return never(Facts(early[order]), describe, examined=compared, facts=facts, remark=remark, remarkable=False)
 
 
 def _too_early(times: Times) -> tuple[int, Int64, Int64]:

@@ -78,7 +78,7 @@ def system_model(f: Faults) -> Finding:
         "network_declared": declared, "delays_fit": measured, "processes": processes, "tolerated": run.f,
         "failed": failed, "most_down": f.most_down, "links": links,
     }  # fmt: skip
-    return Finding(processes, facts=facts, remark=_remark(facts))
+    return Finding(processes, facts=facts, remark=_remark(facts), remarkable=False)
 
 
 def _remark(facts: Mapping[str, Any]) -> str:

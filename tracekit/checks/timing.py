@@ -116,7 +116,7 @@ def synchrony(d: Delays) -> Finding:
     if guesses:
         more = f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
         phrases.append(f"guess: {guesses[0]}{more}")
-    shown: dict[str, Any] = {"facts": {"hints": guesses, **measured}, "remark": "; ".join(phrases)}
+    shown: dict[str, Any] = {"facts": {"hints": guesses, **measured}, "remark": "; ".join(phrases), "remarkable": False}
     if "delay_ns" not in d.trace.run.bounds:
         return Finding(0, **shown)
     undelivered = [*eventually(d)]

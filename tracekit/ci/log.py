@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 
+from tracekit.analysis import NOT_CHECKED
 from tracekit.base.words import clean, count, wrapped
 from tracekit.blame import causes_first
 from tracekit.ci.outcome import CheckedRun, Outcome, Status
@@ -37,10 +38,14 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
 
 
-def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None) -> str:
-    """The end of the log, where people look first: what failed and where, and what to do next."""
+def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float) -> str:
+    """The end of the log, where people look first: what failed and where, and what to do next.
+
+    seconds: how long the whole command has taken.
+    """
     several = outcome.statuses.total() > 1
     cases = [c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)]
+    cases = [case for case in cases if case.check != NOT_CHECKED]
     lines = ["", "== Summary", ""] if several else [""]
     for case in cases[:SUMMARY_CASES]:
         lines.append(_labelled(case.status, f"{case.place}   {case.check}", style))
@@ -48,19 +53,21 @@ def summarize(outcome: Outcome, style: Style, verbose: bool, width: int, report:
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
     lines += ["", ""] if cases else [""]
-    for part in _next_steps(outcome, verbose, report):
+    for part in [f"{seconds:.1f} s, exit {outcome.exit_code}", *_next_steps(outcome, verbose, report)]:
         beside = f"{lines[-1]}    {part}" if lines[-1] else part
         lines[-1:] = [beside] if len(beside) <= width else [lines[-1], part]
     return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
 
 
 def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str]:
-    parts = [f"{sum(run.result.seconds for run in outcome.runs):.1f} s, exit {outcome.exit_code}"]
-    required = causes_first(check for run in outcome.runs for check in run.remaining.required)
+    parts = []
+    required = causes_first(
+        check for run in outcome.runs for check in run.remaining.required if check.check != NOT_CHECKED
+    )
     wrong = next((c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None)
     if wrong is not None:
         parts.append(f"explain: tracekit explain {clean(shlex.quote(wrong.check))}")
-    elif outcome.statuses[Status.UNKNOWN]:
+    elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs):
         parts.append("which fields checks read: tracekit explain mapping")
     parts.append(f"HTML report: {report or '--report run.html'}")
     return parts if verbose else [*parts, "details: -v"]

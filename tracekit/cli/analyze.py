@@ -21,10 +21,11 @@ from tracekit.cli.text import (
     Seconds,
     avoid_pandas_import,
     colour_option,
+    interruptible,
     read_with_progress,
     stages,
     status,
-    stop_on_termination,
+    stopwatch,
     style,
     width,
     writable,
@@ -203,6 +204,8 @@ def command(
     known format (tracekit list formats), a mapping is drafted. Which checks are required: those that --check names;
     else those that the trace claims; else the defaults. The others are measured and shown.
     """  # fmt: skip
+    elapsed = stopwatch()
+    from tracekit.analysis import NOT_CHECKED
     from tracekit.ci.log import describe_run, summarize
     from tracekit.ci.outcome import CheckedRun, Outcome
     from tracekit.inputs.paths import find_files
@@ -227,7 +230,7 @@ def command(
             run = known.apply(run, widen=update_baseline) if known else run
             _log(describe_run(run if verbose else without_stories(run), 1, style, verbose, width()), shown)
             outcome = _deliver(Outcome([run], {}), known, update_baseline, shown, files)
-            _log(summarize(outcome, style, verbose, width(), "--report, without --follow"), shown)
+            _log(summarize(outcome, style, verbose, width(), "--report, without --follow", elapsed()), shown)
         return outcome.exit_code
     if state:
         raise TracekitError("TK346", "only --follow saves its progress", at="--state", help="add --follow")
@@ -235,7 +238,7 @@ def command(
     _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
     avoid_pandas_import()
     resources, context = Resources(max_memory, engine, scratch, horizon), click.get_current_context()
-    context.with_resource(stop_on_termination())
+    is_stopped = context.with_resource(interruptible())
     advance = context.with_resource(stages())
     analyst = context.with_resource(Analyst(resources, advance, for_report=bool(report)))
     context.with_resource(limited_to(resources.memory))
@@ -250,7 +253,7 @@ def command(
     for error in inputs.errors.values():
         _warn(str(error))
     checked, pages, among = [], [], len(runs) + len(inputs.errors)
-    for paths, result in analyst.check_all(runs, config, shlex.join(["tracekit", *sys.argv[1:]]), advance):
+    for paths, result in analyst.check_all(runs, config, shlex.join(["tracekit", *sys.argv[1:]]), advance, is_stopped):
         advance("", 0, 0)
         if isinstance(result, TracekitError):  # the other runs still get their verdicts
             inputs.errors[paths[0]] = result
@@ -260,7 +263,10 @@ def command(
         run = CheckedRun(result, tuple(paths))
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         pages += [(result, execution)] if report and execution else []
-        _log(describe_run(checked[-1], among, style, verbose, width()), shown)
+        if NOT_CHECKED not in result:
+            _log(describe_run(checked[-1], among, style, verbose, width()), shown)
+    if left_out := sum(NOT_CHECKED in run.result for run in checked):
+        _warn(f"interrupted: {count(left_out, 'run')} not checked")
     outcome = _deliver(Outcome(checked, inputs.errors, len(inputs.skipped)), known, update_baseline, shown, files)
     reported, unwritten = None, list(outcome.unwritten)
     if report and pages:
@@ -271,7 +277,7 @@ def command(
             reported = report
     outcome = replace(outcome, unwritten=unwritten)
     if checked:
-        _log(summarize(outcome, style, verbose, width(), reported), shown)
+        _log(summarize(outcome, style, verbose, width(), reported, elapsed()), shown)
     return outcome.exit_code
 
 

@@ -141,16 +141,34 @@ class _Lines:
 
 
 @contextmanager
-def stop_on_termination() -> Iterator[None]:
-    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict is printed."""
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+def interruptible() -> Iterator[Callable[[], bool]]:
+    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict is printed.
+
+    Yields a function that says whether either has come, since a check that is interrupted still returns a result.
+    """
+    received: list[int] = []
+
+    def interrupt(number: int, frame: object) -> None:
+        received.append(number)
+        raise KeyboardInterrupt
+
+    numbers = [
+        signal.SIGTERM,
+        *([signal.SIGINT] if signal.getsignal(signal.SIGINT) is signal.default_int_handler else []),
+    ]
+    is_main = threading.current_thread() is threading.main_thread()
+    before = {number: signal.signal(number, interrupt) for number in numbers if is_main}
     try:
-        yield
+        yield lambda: bool(received)
     finally:
-        signal.signal(signal.SIGTERM, before)
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
+def stopwatch() -> Callable[[], float]:
+    """Returns a function that gives the seconds since the process began. Call it before any work."""
+    started = time.perf_counter() - time.thread_time()  # Python's start and its imports keep the processor busy.
+    return lambda: time.perf_counter() - started
 
 
 @contextmanager

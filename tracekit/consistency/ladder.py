@@ -203,7 +203,7 @@ def summary(results: Iterable[CheckResult]) -> str:
     if weakest:
         total = sum(by_name[name].violations_total for name in weakest)
         anomalies = {v.anomaly for name in weakest if name.startswith("isolation.") for v in by_name[name].violations}
-        detail = ", ".join(sorted(anomalies)) or count(total, "breach")
+        detail = ", ".join(sorted(anomalies)) or count(total, "violation")
         parts.append(f"{_names(weakest)} {'fail' if len(weakest) > 1 else 'fails'}: {detail}")
     stale = by_name.get("consistency.bounded-staleness")
     behind = f", {stale.remark}" if weakest and stale is not None and stale.remark else ""

@@ -256,6 +256,7 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
         facts={"keys": len(sessions.names), "open_writes_nobody_read": sessions.unread, **findings.facts},
         rests_on=(*((history.choice.text,) if history.choice else ()), *assumes, *findings.rests_on),
         remark=findings.remark,
+        remarkable=False,
     )
 
 
@@ -276,7 +277,7 @@ def session_check(
             history = execution.derive(session_history)
             if why := _why_no_order(history):
                 remark = f"{why}: sessions have no order"
-                return CheckResult(applicable=False, remark=remark, facts={"overlapping": why})
+                return CheckResult(applicable=False, remark=remark, remarkable=False, facts={"overlapping": why})
             if history.ambiguity and not history.unjudged:
                 other = execution.derive(guess_reads_from)
                 guess = result_of(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -113,16 +113,30 @@ class Analyst:
         return self._large.read(files, config, read, **more)
 
     def check_all(
-        self, runs: Mapping[Trace, Sequence[str]], config: Config, command: str, progress: analysis.Progress | None
+        self,
+        runs: Mapping[Trace, Sequence[str]],
+        config: Config,
+        command: str,
+        progress: analysis.Progress | None,
+        is_stopped: Callable[[], bool] = bool,
     ) -> Iterator[tuple[Sequence[str], Result | TracekitError]]:
-        """Yields the files and the result of each run. An error costs only its own run."""
+        """Yields the files and the result of each run. An error costs only its own run.
+
+        is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
+        """
         spread = self._large.spread(runs, config) if "_large" in vars(self) else {}
         for trace, paths in runs.items():
             settings = config.settings(*paths)
             try:
+                if is_stopped():
+                    raise KeyboardInterrupt
                 result = spread[trace]() if trace in spread else self.check(trace, settings, settings.options, progress)
             except TracekitError as error:
                 yield paths, error
+            except KeyboardInterrupt:
+                if len(runs) == 1:
+                    raise
+                yield paths, replace(analysis.unchecked(trace), command=command)
             else:
                 yield paths, replace(result, command=command, rests_on=(*result.rests_on, *config.describe(*paths)))
 
@@ -130,16 +144,23 @@ class Analyst:
         """Checks one of the runs that `read` has returned. Raises like `tracekit.analysis.analyze`."""
         if "_large" in vars(self) and self._large.stands_for_run(trace):
             whole = self._large.read_if_small(trace)
-            return (
-                self.check(whole, settings, options, progress) if whole else self._large.check(trace, settings, options)
-            )
+            if whole:
+                return self.check(whole, settings, options, progress)
+            return _quoted(self._large.check(trace, settings, options), trace)
         if len(trace) < MIN_CUT or analysis_bytes(trace) <= self._room:
             result = check_whole(Execution(trace, options), settings, progress)
             if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_CUT:
                 return result
             del result
             gc.collect()
-        return self._large.check_loaded(trace, settings, options)
+        return _quoted(self._large.check_loaded(trace, settings, options), trace)
+
+
+def _quoted(result: Result, trace: Trace) -> Result:
+    """Adds the original lines to the violations of a run in parts. No part has all that a cause needs."""
+    from tracekit.causes import quote
+
+    return replace(result, checks=quote(result.checks, trace))
 
 
 def check_whole(execution: Execution, settings: Settings, progress: analysis.Progress | None) -> Result:

@@ -7,6 +7,7 @@ from itertools import groupby
 
 from tracekit.base.words import count
 from tracekit.consistency.ladder import FAMILIES, implied
+from tracekit.report.measurements import examined
 from tracekit.results import CheckResult, Verdict
 
 FAMILY_NAMES = {
@@ -20,38 +21,52 @@ CHECK_NAMES = {
 }  # fmt: skip
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""
+TELLING_UNITS = ("operations", "transactions", "elections", "commits")
 
 
 def tally(required: Sequence[CheckResult]) -> str:
     """``linearizable, 17 Raft rules, vector clocks``, or ``1 of 15 required checks violated, 1 unknown``."""
-    examined = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
-    if not examined:
+    judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
+    if not judged:
         return "no required check examined anything, so nothing is decided"
-    verdicts = [check.verdict for check in examined]
+    verdicts = [check.verdict for check in judged]
     violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
-    checks = count(len(examined), "required check")
+    checks = count(len(judged), "required check")
     if violated:
         return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
-    return f"{undecided} of {checks} unknown" if undecided else what_holds([check.check for check in examined])
+    return f"{undecided} of {checks} unknown" if undecided else what_holds([check.check for check in judged])
 
 
-def what_holds(names: Sequence[str]) -> str:
-    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then clocks."""
+def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = ()) -> str:
+    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then clocks.
+
+    counted: their results, to add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
+    """
     strongest = [name for name in names if not any(name in implied(other) for other in names)]
 
     def rank(name: str) -> tuple[bool, bool, str]:
         return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
 
-    phrases = []
+    phrases: list[str] = []
     for family, group in groupby(sorted(strongest, key=rank), key=_family):
         members = list(group)
         if family in FAMILIES:
-            phrases += [name.partition(".")[2] for name in members]
+            own = [name.partition(".")[2] for name in members]
         elif len(members) == 1 or family in BACKGROUND:
-            phrases += [CHECK_NAMES.get(name, name) for name in members]
+            own = [CHECK_NAMES.get(name, name) for name in members]
         else:
-            phrases.append(f"{len(members)} {FAMILY_NAMES.get(family, family)} rules")
+            own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]
+        size = _size([check for check in counted if check.check in members])
+        if size and not (phrases and family in BACKGROUND):
+            own[-1] += f" ({size})"
+        phrases += own
     return ", ".join(phrases)
+
+
+def _size(checks: Sequence[CheckResult]) -> str:
+    """One or two numbers that show how much a family examined."""
+    units = examined(checks)
+    return ", ".join([units[unit] for unit in TELLING_UNITS if unit in units][:2] or list(units.values())[:2])
 
 
 def _family(name: str) -> str:

@@ -10,8 +10,9 @@ from tracekit.base.immutable import immutable_value
 from tracekit.blame import causes_first
 from tracekit.execution import Execution
 from tracekit.inputs.values import Source
+from tracekit.report.measurements import extent
 from tracekit.report.sketch import RED, sketch
-from tracekit.report.terminal import extent, gist, render
+from tracekit.report.terminal import gist, render
 from tracekit.results import Result, Verdict
 
 if TYPE_CHECKING:

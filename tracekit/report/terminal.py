@@ -1,20 +1,22 @@
-"""Renders a result for a terminal, in about 35 lines unless it is verbose."""
+"""Renders a result for a terminal: a healthy run in ten lines, a violated one on about one screen."""
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
-from tracekit.base.words import clean, count, singular, wrapped
+from tracekit.base.statements import Assumed, code_of
+from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.blame import causes_first
-from tracekit.consistency.ladder import RELATED, any_violated
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
-from tracekit.report.headline import tally
+from tracekit.report.headline import tally, what_holds
+from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Result, Verdict, Violation
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.guesses import Guess, guesses_among
 from tracekit.trace.trace import SkipKind, skip_kind
 
 WIDTH = 100
@@ -23,9 +25,11 @@ MAX_LINES = 36
 LABEL = 14
 FAMILY = 13
 SHOWN_VIOLATIONS = 3
-NAMED_CHECKS = 4
-"""A family that holds lists its checks by name if it has at most this many."""
-NOTHING_EXAMINED = "its events occur, but nothing in them could be examined"
+HEALTHY_LINES = 8
+"""What a healthy run may take, before the blank line and the closing line of the command."""
+NOTABLE_LINES = 3
+RECORDED = (Assumed.MODEL, Assumed.REAL_TIME, Assumed.ORDER, Assumed.SESSIONS)
+"""The subjects of the assumptions that a healthy run lists only if they are guesses or caveats."""
 
 
 def render(result: Result, style: Style = plain, verbose: bool = False, width: int = WIDTH) -> str:
@@ -84,34 +88,55 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
 def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) -> str:
     required = result.required
     violated = causes_first(c for c in required if c.verdict is Verdict.VIOLATED)
-    undecided = [c for c in required if c.verdict is Verdict.UNKNOWN]
+    unknown = [c for c in required if c.verdict is Verdict.UNKNOWN]
     holds = [c for c in required if c.verdict is Verdict.HOLDS]
-    blocks = [_head(result, style, width)]
-    if brief:
-        blocks += [
-            _violated_block(violated[0], style, width, 1),
-            "\n".join(_brief_violated_block(c, style, width) for c in violated[1:]),
-        ]
-    else:
-        blocks += [
-            _violated_block(c, style, width, len(c.violations) if verbose else SHOWN_VIOLATIONS) for c in violated
-        ]
+    blocks = [_head(result, width)]
+    if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
+        words = tally(required) if result.verdict is not Verdict.HOLDS else _held(holds)
+        blocks.append(_verdict_block(result.verdict, words, style, width))
+    blocks += _violated_blocks(violated, style, width, verbose, brief)
     blocks += [
         _unknown_block(checks[0], style, width)
         if len(checks) == 1
         else _unknown_family_block(family, checks, style, width)
-        for family, checks in _by_family(undecided)
+        for family, checks in _by_family(unknown)
     ]
     if verbose:
-        blocks.append("\n".join(_line(c, style, width) for c in result.checks))
-    elif violated or undecided:
-        blocks.append(_labelled_block("HOLDS", [_family_counts(holds)], width) if holds else "")
-    else:
-        blocks.append(_families(result, holds, width))
+        blocks += ["\n".join(_line(c, style, width) for c in result.checks), *waterfalls(result, width, style)]
+        blocks += [_measurements_block(result, width), _assumptions_block(result, verbose, width)]
+        return "\n\n".join(filter(None, blocks))
     blocks += waterfalls(result, width, style)
-    closing = [_measurements_block(result, verbose, width, brief), _assumptions_block(result, verbose, width)]
-    blocks += ["\n".join(filter(None, closing))] if brief else closing
-    return "\n\n".join(block for block in blocks if block)
+    closing = [_undecided_line(result, width), _assumptions_block(result, verbose, width)]
+    if result.verdict is Verdict.HOLDS and len(blocks) == 2:
+        room = HEALTHY_LINES - len("\n".join(filter(None, [*blocks, *closing])).splitlines())
+        return "\n".join(filter(None, [*blocks, _notable_block(result, width, room), *closing]))
+    also = _labelled_block("HOLDS", [_held(holds)], width) if holds and not result else ""
+    room = NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
+    blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
+    return "\n\n".join(filter(None, blocks))
+
+
+def _held(holds: Sequence[CheckResult]) -> str:
+    return what_holds([check.check for check in holds], holds)
+
+
+def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:
+    label = str(verdict).upper()
+    return _labelled_block(label, [words], width).replace(label, style(label, verdict), 1)
+
+
+def _violated_blocks(
+    violated: Sequence[CheckResult], style: Style, width: int, verbose: bool, brief: bool
+) -> list[str]:
+    """The causes in full, as far as there is room, and each of their consequences in one sentence."""
+    if verbose:
+        return [_violated_block(check, style, width, len(check.violations)) for check in violated]
+    names = {check.check for check in violated}
+    causes = [check for check in violated if check.consequence_of not in names or check is violated[0]]
+    in_full = causes[:1] if brief else causes
+    blocks = [_violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS) for check in in_full]
+    others = (check for check in violated if check not in in_full)
+    return [*blocks, "\n".join(_brief_violated_block(check, style, width, names) for check in others)]
 
 
 def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()) -> str:
@@ -119,7 +144,7 @@ def _labelled_block(label: str, texts: Iterable[str], width: int, to_paste: Cont
     return "\n".join(f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines))
 
 
-def _head(result: Result, style: Style, width: int) -> str:
+def _head(result: Result, width: int) -> str:
     trace = result.trace
     events, name = count(trace.events, "event"), trace.path.rpartition("/")[2] or "trace"
     title = clean(f"{name}   {trace.title}")
@@ -132,76 +157,40 @@ def _head(result: Result, style: Style, width: int) -> str:
         ignored = f"  {count(number, 'line')} {reason}"
         skipped = f"  set aside: {number:,} × {reason}{first}"
         lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
-    verdict = result.verdict
-    label = style(str(verdict).upper(), verdict) + " " * (LABEL - len(verdict))
-    first, *more = wrapped(clean(tally(result.required)), width - LABEL)
-    return "\n".join([*lines, "", label + first, *(" " * LABEL + line for line in more)])
-
-
-def extent(checks: Iterable[CheckResult]) -> str:
-    """Describes how much was examined. For several checks, it takes the maximum of each unit."""
-    most: dict[str, int] = {}
-    for check in checks:
-        for unit, number in check.examined.items():
-            most[unit] = max(most.get(unit, 0), number)
-    return ", ".join(f"{n:,} {singular(unit) if n == 1 else unit}" for unit, n in most.items() if n)
-
-
-def _families(result: Result, holds: Sequence[CheckResult], width: int) -> str:
-    """One line per family: its checks, and what they examined."""
-    lines = []
-    for family, group in _by_family(holds):
-        members = [member for member in group if member.implied_by is None]
-        names = [member.check.partition(".")[2] for member in members]
-        named = ", ".join(names) if len(names) <= NAMED_CHECKS else f"{len(names)} rules"
-        if any(c.implied_by in {m.check for m in members} for c in result.checks):
-            named += ", and what it implies" if family == "isolation" else ", and so all weaker models"
-        room = width - FAMILY - 47
-        if room < 30 or len(named) > 44:  # There is no room next to the names, so the counts go below them.
-            first, *rest = [*wrapped(named, width - FAMILY - 2), *wrapped(extent(members), width - FAMILY - 2)]
-        else:
-            examined, *rest = wrapped(extent(members), room)
-            first, rest = f"{named:<44} {examined}", [f"{'':<45}{line}" for line in rest]
-        lines.append(f"  {family:<{FAMILY - 1}} {first}".rstrip())
-        lines += [f"{'':<{FAMILY + 2}}{line}".rstrip() for line in rest]
     return "\n".join(lines)
-
-
-def _family_counts(holds: Sequence[CheckResult]) -> str:
-    """``clock 2, raft 11``."""
-    return ", ".join(f"{family} {len(members)}" for family, members in _by_family(holds))
 
 
 def _by_family(checks: Iterable[CheckResult]) -> list[tuple[str, list[CheckResult]]]:
     return [(family, list(members)) for family, members in groupby(checks, key=lambda c: c.check.partition(".")[0])]
 
 
-def measured(result: Result, width: int = WIDTH, verbose: bool = False) -> list[tuple[str, str]]:
-    """The measurements by family, with the reasons of undecided ones. Reasons are shortened unless `verbose`."""
-    facts = [(c.check.partition(".")[0], c.remark) for c in result.checks if c.remark]
-    rungs = [c.check.partition(".")[0] for c in result.checks if c.check in RELATED]
-    # A single level is the required one, which is reported above.
-    if any_violated(result.checks) and rungs != ["isolation"]:
-        facts.append(("isolation" if "isolation" in rungs else "consistency", result.ladder))
-    facts += _undecided_reasons(result.checks, verbose, width)
-    for c in result.checks:
-        family, _, name = c.check.partition(".")
-        on_ladder = c.implied_by is not None or (c.check in RELATED and (bool(c) or family == "isolation"))
-        decided = c.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
-        if decided and not (c.required or c.remark or on_ladder):
-            number = count(c.violations_total, "violation") if c.violations_total else ""
-            facts.append((family, f"{name}: {c.verdict}, {number or extent([c])}"))
-    families = list(dict.fromkeys(family for family, _ in facts))
-    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
+def _notable_block(result: Result, width: int, room: int) -> str:
+    """The faults and the remarkable facts, as far as they fit in some lines. The first fact is always shown."""
+    facts = notable(result)
+    clauses = [*filter(None, [faults(result)]), *(clause for fact in facts for clause in fact.split("; "))]
+    least = len(clauses) - sum(fact.count("; ") + 1 for fact in facts) + bool(facts)
+    for number in range(len(clauses), 0, -1):
+        text = "; ".join(clauses[:number]) + ("" if number == len(clauses) else "; -v shows more")
+        block = _labelled_block("NOTABLE" if facts else "FAULTS", [text], width)
+        if number <= least or block.count("\n") < room:
+            return block
+    return ""
 
 
-def _measurements_block(result: Result, verbose: bool, width: int, brief: bool) -> str:
-    facts = measured(result, width, verbose)
+def _undecided_line(result: Result, width: int) -> str:
+    """One line for all the checks that are not required and that this recording cannot decide."""
+    names = undecided(result)
+    families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
+    number = count(len(names), "optional check")
+    wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
+    fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
+    return _labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
+
+
+def _measurements_block(result: Result, width: int) -> str:
+    facts = measured(result, verbose=True)
     if not facts:
         return ""
-    if brief and len(facts) > 1:
-        families = ", ".join(dict.fromkeys(family for family, _ in facts))
-        return _labelled_block("MEASURED", [f"{count(len(facts), 'fact')} ({families}); -v shows them"], width)
     lines, before = [f"{'MEASURED':<{LABEL}}facts, never a failure"], ""
     for family, fact in facts:
         first, *rest = wrapped(clean(fact), width - FAMILY - 4)
@@ -209,21 +198,6 @@ def _measurements_block(result: Result, verbose: bool, width: int, brief: bool) 
         lines += [" " * (FAMILY + 4) + line for line in rest]
         before = family
     return "\n".join(lines)
-
-
-def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool, width: int) -> list[tuple[str, str]]:
-    """The reasons why measured checks are undecided, grouped by family and reason."""
-    why: dict[tuple[str, str], list[str]] = {}
-    for c in checks:
-        if not c.required and c.verdict is Verdict.UNKNOWN:
-            family, _, name = c.check.partition(".")
-            reason = "; ".join(c.reasons) or NOTHING_EXAMINED
-            why.setdefault((family, reason), []).append(name)
-    shown = 10_000 if verbose else 2 * (width - FAMILY) - 60
-    return [
-        (family, f"{', '.join(names)}: unknown: {textwrap.shorten(reason, shown, placeholder=' ...')}")
-        for (family, reason), names in why.items()
-    ]
 
 
 def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
@@ -234,14 +208,15 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
         blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width, dismissals))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
-    if result.broken_assumptions:
-        blocks.append(_labelled_block("BROKEN", [f"assumptions: {'; '.join(result.broken_assumptions)}"], width))
-    blocks.append(
-        _labelled_block("ASSUMES", ["; ".join(_assumptions(result)) or "nothing but the events themselves"], width)
-    )
+    told = {violation.broken_assumption for violation in result.violations}
+    if broken := [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]:
+        blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
+    is_quiet = bool(result) and not verbose
+    assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
+    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing beyond what the recording states"], width))
     if verbose and result.not_checked:
         blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
-    if result.again:
+    if result.again and not is_quiet:
         blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
     return "\n".join(blocks)
 
@@ -262,11 +237,24 @@ def describe_cuts(result: Result) -> list[str]:
     return lines
 
 
-def _assumptions(result: Result) -> list[str]:
-    """What the verdicts assume, with the choices of a draft in one phrase."""
-    drafted = {guess: guess.chosen for guess in guesses_among(result.rests_on) if "drafted" in guess.facts}
-    others = [phrase for phrase in result.rests_on if phrase not in drafted]
+def _assumptions(result: Result, verbose: bool, is_quiet: bool) -> list[str]:
+    """What the verdicts assume, with the choices of a draft in one phrase.
+
+    Unless `verbose`, it leaves out what only measurements assume. is_quiet: also leave out what the recording states.
+    """
+    optional = {one for c in result.checks if not c.required for one in c.rests_on}
+    optional -= {one for c in result.checks if c.required or c.verdict is Verdict.VIOLATED for one in c.rests_on}
+    phrases = [one for one in result.rests_on if verbose or one not in optional or not result.required]
+    phrases = [one for one in phrases if not (is_quiet and _is_recorded(one))]
+    drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
+    others = [phrase for phrase in phrases if phrase not in drafted]
     return [f"in the draft, {', '.join(drafted.values())}", *others] if drafted else others
+
+
+def _is_recorded(assumption: str) -> bool:
+    """Whether an assumption only names its source, as ``order: message ids`` and ``model: kv (declared)`` do."""
+    is_plain = re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption) is not None
+    return is_plain and code_of(assumption) in RECORDED and not isinstance(assumption, Guess)
 
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
@@ -292,10 +280,13 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
     return "\n".join(line.rstrip() for line in lines)
 
 
-def _brief_violated_block(check: CheckResult, style: Style, width: int) -> str:
-    """A violated check with only the first sentence of its first violation."""
-    times = f"   {check.violations_total:,} times" if check.violations_total > 1 else ""
-    lines = [f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}{times}"]
+def _brief_violated_block(check: CheckResult, style: Style, width: int, shown: Container[str]) -> str:
+    """A violated check with only the first sentence of its first violation. shown: the checks that are listed."""
+    notes = [f"{check.violations_total:,} times"] if check.violations_total > 1 else []
+    notes += [f"a consequence of {check.consequence_of}"] if check.consequence_of in shown else []
+    head = f"{style('VIOLATED', Verdict.VIOLATED)}{' ' * (LABEL - 8)}{style(check.check, 'name')}"
+    is_short = LABEL + len(check.check) + 3 + len(", ".join(notes)) <= width
+    lines = [f"{head}   {', '.join(notes)}".rstrip()] if is_short else [head, *wrapped(", ".join(notes), width)]
     for violation in check.violations[:1]:
         lines += [f"  {line}" for line in wrapped(clean(sentences(violation.summary)[0]), width - 2)]
     return "\n".join(lines)

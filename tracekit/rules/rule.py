@@ -90,7 +90,7 @@ class Finding:
     suspected: tuple[Violation, ...] = ()
     uncompared: Statement | None = None
     locate: Callable[[Sequence[Any]], Int64] | None = None
-    remarkable: bool = False
+    remarkable: bool = True
 
 
 def every(

@@ -351,7 +351,7 @@ def blocking(transactions: Transactions) -> Finding:
         ]
     return Finding(
         len(voted), reasons=transactions.doubts(VOTE), facts=facts if len(voted) else {},
-        remark=_remark(facts) if len(voted) else "",
+        remark=_remark(facts) if len(voted) else "", remarkable=bool(facts["blocked"] or facts["never ended"]),
         method=f"from yes vote to pre-commit or decision{f', by {clock}' if clock else ''}",
     )  # fmt: skip
 

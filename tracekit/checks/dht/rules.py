@@ -309,6 +309,7 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     return {
         "facts": {"changes": changes, "share moved": share, "share expected": expected, "share at most": most},
         "remark": words,
+        "remarkable": False,
         "broken_assumptions": (uneven,) if share > most else (),
     }
 
@@ -325,4 +326,5 @@ def load_balance(ring: Ring) -> Finding:
         len(held),
         facts={"keys": dict(zip(names, held.tolist(), strict=True)), "average": average, "largest share": share},
         remark=f"{names[most]} holds {count(int(held[most]), 'key')}, {share:.2g} times the average",
+        remarkable=share >= 2,
     )

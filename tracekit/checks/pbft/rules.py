@@ -52,7 +52,7 @@ def resilience(p: Pbft) -> Finding:
         )
     return Finding(
         0 if broken else p.n, remark=remark, facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},
-        rests_on=p.rests_on, broken_assumptions=tuple(broken),
+        remarkable=False, rests_on=p.rests_on, broken_assumptions=tuple(broken),
     )  # fmt: skip
 
 

@@ -73,6 +73,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         rests_on=(*model, real_time.text, _replica_assumption(execution), *rest, *initial),
         facts={"keys": len(history.sessions.names), "open_writes_nobody_read": history.sessions.unread, **facts},
         remark=_remark(facts),
+        remarkable=False,
     )
 
 

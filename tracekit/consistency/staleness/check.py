@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -67,7 +68,8 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     rests_on = (real_time.text,)
     if not _declared(execution):
         method = "no bound on staleness is declared"
-        return CheckResult(applicable=False, facts=facts, remark=_remark(staleness), method=method, rests_on=rests_on)
+        measured = CheckResult(applicable=False, facts=facts, method=method, rests_on=rests_on)
+        return replace(measured, remark=_remark(staleness), remarkable=bool(len(staleness.stale)))
     broken: list[Callable[[], Violation]] = [
         partial(_describe_early_read, staleness, entry) for entry in staleness.early[: options.listed].tolist()
     ]

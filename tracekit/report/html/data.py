@@ -30,7 +30,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
-from tracekit.report.terminal import measured
+from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Result, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.schema import Kind

@@ -24,7 +24,7 @@ from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.packing import compress, visible
 from tracekit.report.html.scripts import page_script, static
-from tracekit.report.terminal import extent
+from tracekit.report.measurements import extent
 from tracekit.results import Result
 from tracekit.trace.output import unwritable, write_whole
 

@@ -1,0 +1,111 @@
+"""Words what the checks examined and measured, and chooses the few facts that are worth showing unasked."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable, Sequence
+
+from tracekit.base.words import count, singular
+from tracekit.consistency.ladder import RELATED, any_violated
+from tracekit.results import CheckResult, Result, Verdict
+
+NOTHING_EXAMINED = "its events occur, but nothing in them could be examined"
+STALENESS = "consistency.bounded-staleness"
+MAX_REASON = 114
+
+
+def examined(checks: Iterable[CheckResult]) -> dict[str, str]:
+    """How much was examined, by unit: ``7 elections``. For several checks, it takes the maximum of each unit."""
+    most: dict[str, int] = {}
+    for check in checks:
+        for unit, number in check.examined.items():
+            most[unit] = max(most.get(unit, 0), number)
+    return {unit: f"{n:,} {singular(unit) if n == 1 else unit}" for unit, n in most.items() if n}
+
+
+def extent(checks: Iterable[CheckResult]) -> str:
+    """Everything that was `examined`, as one phrase."""
+    return ", ".join(examined(checks).values())
+
+
+def measured(result: Result, verbose: bool = False) -> list[tuple[str, str]]:
+    """All measurements by family, with the reasons of undecided ones. Reasons are shortened unless `verbose`."""
+    facts = [(_family(c), c.remark) for c in result.checks if c.remark]
+    facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
+    for c in _off_the_ladder(result):
+        number = count(c.violations_total, "violation") if c.violations_total else ""
+        facts.append((_family(c), f"{c.check.partition('.')[2]}: {c.verdict}, {number or extent([c])}"))
+    families = list(dict.fromkeys(family for family, _ in facts))
+    return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
+
+
+def notable(result: Result) -> list[str]:
+    """The remarkable facts, each once, the most important first."""
+    ladder = [fact for _, fact in _ladder(result)]
+    broken = [
+        f"{c.check} is violated, but not required"
+        for c in _off_the_ladder(result)
+        if c.verdict is Verdict.VIOLATED and c.check not in RELATED
+    ]
+    is_all_there_is = not any(c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required)
+    remarks = [
+        c.remark
+        for c in result.checks
+        if c.remark and (c.remarkable or (is_all_there_is and c.required)) and not (ladder and c.check == STALENESS)
+    ]
+    return list(dict.fromkeys([*ladder, *broken, *remarks]))
+
+
+def faults(result: Result) -> str:
+    """``18 partitions, 3 processes crashed, 239 messages lost or in flight``, or nothing."""
+    facts = {c.check: c.facts for c in result.checks}
+    partitions = facts.get("theory.cap", {}).get("partitions")
+    phrases = [count(partitions, "partition")] if partitions else []
+    for way, names in facts.get("theory.system-model", {}).get("failed", {}).items():
+        if names and way == "Byzantine":
+            phrases.append(count(len(names), "Byzantine process"))
+        elif names:
+            phrases.append(f"{count(len(names), 'process')} {way}")
+    return ", ".join([*phrases, *(c.remark for c in result.checks if c.check == "channel.delivery" and c.remark)])
+
+
+def undecided(result: Result) -> list[str]:
+    """The checks that were only measured, and that the recording cannot decide."""
+    return [c.check for c in result.checks if not c.required and c.verdict is Verdict.UNKNOWN]
+
+
+def _family(check: CheckResult) -> str:
+    return check.check.partition(".")[0]
+
+
+def _ladder(result: Result) -> list[tuple[str, str]]:
+    """Which models hold and which fail, unless the only one is the required level of isolation."""
+    rungs = [_family(c) for c in result.checks if c.check in RELATED]
+    if not any_violated(result.checks) or rungs == ["isolation"]:
+        return []
+    return [("isolation" if "isolation" in rungs else "consistency", result.ladder)]
+
+
+def _off_the_ladder(result: Result) -> list[CheckResult]:
+    """The decided checks that are not required, and about which neither a remark nor the ladder says anything."""
+
+    def on_ladder(c: CheckResult) -> bool:
+        return c.implied_by is not None or (c.check in RELATED and (bool(c) or _family(c) == "isolation"))
+
+    decided = [c for c in result.checks if c.verdict in (Verdict.HOLDS, Verdict.VIOLATED)]
+    return [c for c in decided if not (c.required or c.remark or on_ladder(c))]
+
+
+def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool) -> list[tuple[str, str]]:
+    """The reasons why measured checks are undecided, grouped by family and reason."""
+    why: dict[tuple[str, str], list[str]] = {}
+    for c in checks:
+        if not c.required and c.verdict is Verdict.UNKNOWN:
+            family, _, name = c.check.partition(".")
+            reason = "; ".join(c.reasons) or NOTHING_EXAMINED
+            why.setdefault((family, reason), []).append(name)
+    shown = 10_000 if verbose else MAX_REASON
+    return [
+        (family, f"{', '.join(names)}: unknown: {textwrap.shorten(reason, shown, placeholder=' ...')}")
+        for (family, reason), names in why.items()
+    ]
