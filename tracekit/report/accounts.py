@@ -12,10 +12,13 @@ from tracekit.trace.accounts import UNMATCHED, Account
 SHOWN_SHAPES, SHOWN_HARMLESS, SHOWN_INPUTS = 3, 10, 3
 
 
-def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> list[str]:
-    """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed."""
+def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: int = SHOWN_INPUTS) -> list[str]:
+    """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed.
+
+    most: more inputs than this are added up if they were read in the same way.
+    """
     lines = []
-    for account in accounts if verbose else _summarize(accounts):
+    for account in accounts if verbose else _summarize(accounts, most):
         lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if shape.fields]
         shown = shapes[: None if verbose else SHOWN_SHAPES]
@@ -34,13 +37,13 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False) -> lis
     return [*lines, *_notes(accounts)]
 
 
-def _summarize(accounts: Sequence[Account]) -> list[Account]:
+def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:
     """Adds up many inputs that were read in the same way, unless they have lines that may matter."""
     groups: dict[object, list[Account]] = {}
     for number, account in enumerate(accounts):
         harmless = not any(shape.fields for shape in account.shapes)
         groups.setdefault((account.reader, account.unit) if harmless else number, []).append(account)
-    return [one for group in groups.values() for one in (group if len(group) <= SHOWN_INPUTS else [_sum(group)])]
+    return [one for group in groups.values() for one in (group if len(group) <= most else [_sum(group)])]
 
 
 def _sum(accounts: Sequence[Account]) -> Account:

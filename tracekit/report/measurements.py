@@ -58,15 +58,18 @@ def notable(result: Result) -> list[str]:
 
 def faults(result: Result) -> str:
     """``18 partitions, 3 processes crashed, 239 messages lost or in flight``, or nothing."""
-    facts = {c.check: c.facts for c in result.checks}
-    partitions = facts.get("theory.cap", {}).get("partitions")
+    checks = {c.check: c for c in result.checks}
+    cap, model, delivery = map(checks.get, ("theory.cap", "theory.system-model", "channel.delivery"))
+    if model is None:  # No fault is recorded, so a message without a receive may only be missing from the log.
+        return ""
+    partitions = 0 if cap is None or cap.remarkable else cap.facts.get("partitions", 0)  # or its remark counts them
     phrases = [count(partitions, "partition")] if partitions else []
-    for way, names in facts.get("theory.system-model", {}).get("failed", {}).items():
+    for way, names in model.facts.get("failed", {}).items():
         if names and way == "Byzantine":
             phrases.append(count(len(names), "Byzantine process"))
         elif names:
             phrases.append(f"{count(len(names), 'process')} {way}")
-    return ", ".join([*phrases, *(c.remark for c in result.checks if c.check == "channel.delivery" and c.remark)])
+    return ", ".join(filter(None, [*phrases, "" if delivery is None else delivery.remark]))
 
 
 def undecided(result: Result) -> list[str]:

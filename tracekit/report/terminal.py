@@ -10,7 +10,7 @@ from itertools import groupby
 from tracekit.base.statements import Assumed, code_of
 from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.blame import causes_first
-from tracekit.report.accounts import describe_accounts
+from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import tally, what_holds
 from tracekit.report.measurements import NOTHING_EXAMINED, extent, faults, measured, notable, undecided
@@ -105,13 +105,14 @@ def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) 
         blocks += ["\n".join(_line(c, style, width) for c in result.checks), *waterfalls(result, width, style)]
         blocks += [_measurements_block(result, width), _assumptions_block(result, verbose, width)]
         return "\n\n".join(filter(None, blocks))
-    blocks += waterfalls(result, width, style)
+    requests = waterfalls(result, width, style)
     closing = [_undecided_line(result, width), _assumptions_block(result, verbose, width)]
-    if result.verdict is Verdict.HOLDS and len(blocks) == 2:
+    if result.verdict is Verdict.HOLDS and not requests:
         room = HEALTHY_LINES - len("\n".join(filter(None, [*blocks, *closing])).splitlines())
         return "\n".join(filter(None, [*blocks, _notable_block(result, width, room), *closing]))
     also = _labelled_block("HOLDS", [_held(holds)], width) if holds and not result else ""
     room = NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
+    blocks += requests
     blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
     return "\n\n".join(filter(None, blocks))
 
@@ -202,18 +203,18 @@ def _measurements_block(result: Result, width: int) -> str:
 
 def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
-    blocks = []
+    blocks, is_quiet = [], bool(result) and not verbose
     if result.trace.accounts:
         dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
-        blocks.append(_labelled_block("READ", describe_accounts(result.trace.accounts, verbose), width, dismissals))
+        lines = describe_accounts(result.trace.accounts, verbose, 1 if is_quiet else SHOWN_INPUTS)
+        blocks.append(_labelled_block("READ", lines, width, dismissals))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
     told = {violation.broken_assumption for violation in result.violations}
     if broken := [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]:
         blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
-    is_quiet = bool(result) and not verbose
     assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
-    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing beyond what the recording states"], width))
+    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing but what is recorded or declared"], width))
     if verbose and result.not_checked:
         blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again and not is_quiet:
