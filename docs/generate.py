@@ -63,6 +63,7 @@ outside happens-before and vector clocks. `crash` and `restart` stand at their p
 | `unsure`, `unread` | lists of open questions of a mapping; the first make violations unknown, the second what holds |
 | `undecidable` | list of globs of checks for which the recording lacks evidence; if unknown, they are only measured |
 | `model` | sequential specification of the operations: `kv` |
+| `model_inferred` | `true` if a reader chose `model`; results then call it inferred and not declared |
 | `clocks` | process to clock domain, or a skew bound; undeclared: one shared clock, stated as assumed |
 | `coverage` | process to `{{"start": bool, "end": bool}}`: whether its first and last events were recorded; \
 `"all": true` adds that it left out no kind of event |

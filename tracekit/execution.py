@@ -14,7 +14,7 @@ from tracekit.history.models.jepsen import workload_named
 from tracekit.history.models.model import Model
 from tracekit.history.operations import Operations, operations_of
 from tracekit.history.restating import restate_workload
-from tracekit.history.spelling import fold_call_names
+from tracekit.history.spelling import fold_call_names, recorded_spellings
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import Messages, match
 from tracekit.order.program import ProgramOrder
@@ -123,6 +123,7 @@ class Execution:
 
     Attributes
     ----------
+    spellings: by the name of a call in `trace`, such as ``incr``, how the recording spells it, such as ``INCR``.
     deferred: in a part of a larger run, the rows at which another part judges what cannot be decided here.
     """
 
@@ -130,8 +131,10 @@ class Execution:
         self.options = options or Options()
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
+        recorded = trace
         if not (self.options.monitors or self.options.never or self.options.inevitable):  # these may name calls
             trace = fold_call_names(trace, model)
+        self.spellings = recorded_spellings(recorded, trace)
         self.trace, self.workload = restate_workload(trace, named), workload_named(named)
         self.deferred: Bool | None = None
         self._derived: dict[Callable[..., Any], Any] = {}

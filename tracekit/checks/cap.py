@@ -309,10 +309,12 @@ def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | N
         answers = f"{waiting:,} of {count(asked, 'request')} still waited for an answer at the end"
     if not asked:
         answers = "nobody asked anything"
-    reads = "stale answers are measured for reads and writes only"
-    if behind is not None:
-        first = f" (first: {p.event(p.in_file_order(behind).at[0])})" if len(behind) else ""
-        reads = f"{count(len(behind), 'stale read')}{first}" if len(behind) else "no stale reads"
+    if behind is None:
+        reads = ", stale answers are measured for reads and writes only"
+    elif len(behind):
+        reads = f", {count(len(behind), 'stale read')} (first: {p.event(p.in_file_order(behind).at[0])})"
+    else:
+        reads = ", no stale reads" if p.execution.derive(staleness_of).rules_out_stale_reads else ""
     lost = _given_up(without, behind)
     ends = f": {listed(lost)} {'were' if len(lost) > 1 else 'was'} given up" if lost else ""
-    return f"{count(len(p.splits), 'partition')}: {answers}, {reads}{ends}"
+    return f"{count(len(p.splits), 'partition')}: {answers}{reads}{ends}"

@@ -17,6 +17,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
 from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
 from tracekit.execution import Execution
+from tracekit.order.episodes import FAULTS, episodes
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.rules.gaps import earlier_receipts
 from tracekit.rules.rows import Codes
@@ -30,6 +31,8 @@ MIN_MESSAGES = 50
 """The fewest messages from which a run may be said to have stabilized."""
 STABILIZATION_FACTOR = 2
 """The factor by which the bound must fall for the early part of a run to count as unstable."""
+OUTAGES = ("crash", "kill", "pause")
+"""The faults during which a process is not up."""
 SYNCHRONY, PARTIAL_SYNCHRONY = "synchrony", "partial synchrony"
 """The timing models, as the fact ``fits`` names them."""
 
@@ -211,6 +214,7 @@ def hints(d: Delays) -> list[str]:
     """Guesses at crashes, omissions and equivocations, each worded as a guess."""
     sends = d.messages.undelivered
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
+    sends = _unexplained(d, sends)
     to, processes = d.peer[sends], d.trace.processes
     after = d.time[sends] > d.last_seen[to]
     unheard, ignored = (np.bincount(to[which], minlength=len(processes)) for which in (after, ~after))
@@ -223,6 +227,34 @@ def hints(d: Delays) -> list[str]:
         *(f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while it was up"
           for p in np.flatnonzero(ignored)),
     ]  # fmt: skip
+
+
+def _unexplained(d: Delays, sends: Int64) -> Int64:
+    """The undelivered messages that no recorded fault explains: a drop, or an outage before they could have arrived."""
+    trace, ids = d.trace, d.trace.get("message")
+    drops, faults = trace.named("fault.drop"), np.flatnonzero(trace.is_kind(*FAULTS) & d.timed)
+    if ids is not None:
+        sends = sends[~isin(ids.values[sends], ids.values[drops & ids.present])]
+    if not len(sends):
+        return sends
+    sends, faults = sends[order_by(d.time[sends])], faults[~drops[faults]]
+    sent, explained = d.time[sends], np.zeros(len(sends), np.bool_)
+    longest = int(d.arrivals.delay.max(initial=0))
+    for episode in episodes(trace, faults[order_by(d.time[faults])].tolist()):
+        begin = int(d.time[episode.start]) - longest
+        end = len(sent) if episode.end is None else np.searchsorted(sent, d.time[episode.end], side="right")
+        during = slice(np.searchsorted(sent, max(begin, NO_READING)), end)
+        sender, receiver = trace.process[sends[during]], d.peer[sends[during]]
+        if episode.state == "partition":
+            side = np.full(len(trace.processes) + 1, -1)
+            for number, group in enumerate(episode.groups):
+                side[[trace.process_code(name) for name in group.split()]] = number
+            apart = (side[sender] != side[receiver]) & (np.minimum(side[sender], side[receiver]) >= 0)
+            explained[during] |= apart | (not episode.groups)
+        elif episode.state in OUTAGES:
+            explained[during] |= receiver == trace.process_code(episode.process)
+    unexplained: Int64 = sends[~explained]
+    return unexplained
 
 
 def _equivocations(d: Delays) -> Iterator[str]:

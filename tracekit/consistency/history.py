@@ -64,6 +64,8 @@ GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
 
 DESCRIBED_BY_RESULT = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
 """Calls that are described by their result. All others are described by their argument."""
+STORES_NOTHING = DESCRIBED_BY_RESULT | {"contains", "remove", "ack", "delete", "exists", "getdel"}
+"""Calls that do not put their argument into their object."""
 
 
 @immutable
@@ -172,6 +174,11 @@ class History:
         called = _text(self.operations.f, operation)
         return self.model.canonical(called) or called
 
+    def spelled(self, operation: Operation) -> str:
+        """The user's own name for the call, such as ``INCR``."""
+        called = _text(self.operations.f, operation)
+        return self.execution.spellings.get(called, called)
+
     def value(self, operation: Operation) -> str:
         """The value that the operation read, wrote or removed."""
         if self.call(operation) == "cas" and self.model.make is None:
@@ -184,7 +191,7 @@ class History:
 
     def name(self, operation: Operation) -> str:
         """A noun phrase, such as ``c1's write of 3``."""
-        return f"{self.who(operation)}'s {self.call(operation)} of {self.value(operation)}"
+        return f"{self.who(operation)}'s {self.spelled(operation)} of {self.value(operation)}"
 
     def does(self, operation: Operation, past: bool = False) -> str:
         """A verb phrase, such as ``writes 3 to x`` or ``wrote 3 to x``."""
@@ -205,16 +212,17 @@ class History:
         repeated = self.answer(operation) == argument and f not in ("increment", "decrement")
         silent = repeated or self.answer(operation) == "nil"
         answer = "" if silent else f" and {'got' if past else 'gets'} {self.answer(operation)}"
-        return f"{'called' if past else 'calls'} {f}({argument}) on {place}{answer}"
+        return f"{'called' if past else 'calls'} {self.spelled(operation)}({argument}) on {place}{answer}"
 
     def brief(self, operation: Operation) -> str:
         """A short label for a picture: ``write 3``, ``read → 3`` or ``cas 1 2``."""
-        f, answering = self.call(operation), self.call(operation) in DESCRIBED_BY_RESULT
+        f, given, answer = self.call(operation), self.given(operation), self.answer(operation)
+        answering = f in DESCRIBED_BY_RESULT
+        has_argument = not answering and (given != "nil" or f in VERBS)
+        call = self.spelled(operation) + (f" {given}" if has_argument else "")
         if self.operations.outcome[operation] != Outcome.OK:
-            failed = self.operations.outcome[operation] == Outcome.FAIL
-            return f"{f}{'' if answering else f' {self.given(operation)}'}{' failed' if failed else ' ?'}"
-        given, answer = self.given(operation), self.answer(operation)
-        return f"{f} → {answer}" if answering else f"{f} {given}" + ("" if answer in ("nil", given) else f" → {answer}")
+            return f"{call} failed" if self.operations.outcome[operation] == Outcome.FAIL else f"{call} ?"
+        return f"{call} → {answer}" if answering or answer not in ("nil", given) else call
 
     def did(self, operation: Operation) -> str:
         """A clause, such as ``c1 wrote 3 to x``."""
@@ -233,7 +241,8 @@ class History:
         invoked, returned = operations.invoked, operations.returned
         assert invoked is not None and returned is not None, "values were read"
         same = invoked.present & (invoked.values == returned.values[read]) & (key == key[read])
-        writes = np.flatnonzero(same & returned.present[read])
+        writes = np.flatnonzero(same & returned.present[read] & self._stores_argument())
+        writes = writes[writes != read]
         # A failed write that began after the read had ended cannot be what the read saw.
         refused = operations.outcome[writes] == Outcome.FAIL
         in_time = self.skew is None or operations.start[writes] <= int(operations.end[read]) + self.skew
@@ -248,6 +257,15 @@ class History:
         else:
             text = "but no recorded operation wrote it"
         return self.violation(anomaly or name, f"{self.did(read)}, {text}.", read, others, ties, self.facts(read))
+
+    def _stores_argument(self) -> NDArray[np.bool_]:
+        """Which operations put their argument into their object. Some logs give a read its result as an argument."""
+        f = self.operations.f
+        if f is None or f.texts is None:
+            return np.zeros(len(self.operations), np.bool_)
+        stores = [(self.model.canonical(name) or name) not in STORES_NOTHING for name in f.texts.to_pylist()]
+        chosen: NDArray[np.bool_] = np.array([*stores, False])[f.values]
+        return chosen
 
     def violation(
         self,
@@ -311,12 +329,15 @@ def history_of(execution: Execution) -> History:
     """
     declared = execution.trace.run.model
     try:
-        return History(execution, choose(execution.derive(_operations_of_run), execution.options.model, declared), None)
+        choice = choose(execution.derive(_operations_of_run), execution.options.model, declared)
     except TracekitError as error:
         if execution.options.model:
             raise
         why = f"the run declares the model {declared}: {error.summary}"
         return History(execution, None, Statement(Why.UNSUPPORTED, why))
+    if choice is not None and choice.origin is Chosen.DECLARED and execution.trace.run.model_inferred:
+        choice = replace(choice, origin=Chosen.BY_READER)
+    return History(execution, choice, None)
 
 
 def _operations_of_run(execution: Execution) -> Operations:

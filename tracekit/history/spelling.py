@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 
 import numpy as np
@@ -25,3 +26,13 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     folded = pa.array(names, pa.string()).dictionary_encode()
     codes = np.append(folded.indices.to_numpy(), -1).astype(np.int32)[f.values]
     return replace(trace, columns={**trace.columns, "f": replace(f, values=codes, texts=folded.dictionary)})
+
+
+def recorded_spellings(recorded: Trace, folded: Trace) -> dict[str, str]:
+    """For each name that `fold_call_names` changed, the name in the recording, unless it has several."""
+    f = recorded.get("f")
+    if folded is recorded or f is None or f.texts is None:
+        return {}
+    names: list[str] = f.texts.to_pylist()
+    spellings = Counter(map(str.lower, names))
+    return {name.lower(): name for name in names if spellings[name.lower()] == 1}

@@ -22,9 +22,8 @@ from tracekit.trace.trace import Trace
 __tracebackhide__ = True
 
 ALIASES = {
-    "set": "write", "compare_and_set": "cas", "compare_and_swap": "cas", "incr": "inc", "decr": "dec",
-    "discard": "remove", "put_nowait": "put", "get_nowait": "get", "lock": "acquire", "unlock": "release",
-    "incrby": "inc", "decrby": "dec", "put_if_absent": "setnx", "set_if_absent": "setnx",
+    "set": "write", "compare_and_set": "cas", "compare_and_swap": "cas", "discard": "remove", "put_nowait": "put",
+    "get_nowait": "get", "lock": "acquire", "unlock": "release", "put_if_absent": "setnx", "set_if_absent": "setnx",
 }  # fmt: skip
 _QUEUE = {"put": "enqueue", "get": "dequeue", "append": "enqueue", "popleft": "dequeue"}
 CONTAINERS = {
@@ -73,7 +72,7 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
         if op.end is not None:
             events.append((op.end, event | {"kind": op.outcome, "value": json_text(op.answer), "error": call.error}))
     whole = {op.client: {"start": True, "end": True} for op in calls}
-    builder = TraceBuilder(run=Run(model=with_counts(implied), coverage=whole))
+    builder = TraceBuilder(run=Run(coverage=whole).inferring(with_counts(implied)))
     for (index, time_ns), event in sorted(events, key=lambda pair: pair[0]):
         builder.add(event | {"index": index, "time_ns": time_ns})
     return builder.build(path="recording")

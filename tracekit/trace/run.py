@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any
 
@@ -42,6 +42,7 @@ class Run:
     other: keys that this version does not know, kept unchanged.
     repeats: whether equal lines are separate events (``keep``) or one line shipped twice (``drop``). ``unknown`` says
         that a converter numbered the rows, so their numbers do not tell.
+    model_inferred: whether a reader or a recorder chose `model`, so that results do not call it declared.
     """
 
     system: str | None = None
@@ -65,6 +66,7 @@ class Run:
     broken_assumptions: tuple[str, ...] = ()
     other: Mapping[str, Any] = field(default_factory=dict)
     repeats: str | None = field(default=None, kw_only=True)
+    model_inferred: bool | None = field(default=None, kw_only=True)
 
     @property
     def partial(self) -> frozenset[str]:
@@ -72,6 +74,10 @@ class Run:
         return frozenset(
             name for name, part in self.coverage.items() if not (part.get("start", True) and part.get("end", True))
         )
+
+    def inferring(self, model: str | None) -> Run:
+        """The same run with a model that nobody declared. Without one, it is unchanged."""
+        return replace(self, model=model, model_inferred=True) if model else self
 
     def may_not_decide(self, check: str) -> bool:
         """Whether the run says that this kind of recording may lack the evidence for a check."""
@@ -179,5 +185,6 @@ _SHAPES: dict[str, tuple[Any, str]] = {
     ),
     "channels": (_maps_to(bool), "an object of booleans"),
     "bounds": (_are_bounds, "an object of integers between -2^62 and 2^62"),
+    "model_inferred": (lambda v: isinstance(v, bool), "a boolean"),
     "quiescent": (lambda v: isinstance(v, bool), "a boolean"),
 }

@@ -60,5 +60,6 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
         given = replace(given, valid=given.present & ~isin(calls, list(DESCRIBED_BY_RESULT)))
     start = np.where(slow, earliest, start)
     made = Execution(trace, execution.options)
+    made.spellings = execution.spellings
     made.operations = replace(operations, invoke=operations.completion, invoked=given, start=start, problems={})
     return made

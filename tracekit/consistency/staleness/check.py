@@ -140,7 +140,7 @@ def _remark(staleness: Staleness) -> str:
     """A summary such as ``2 stale reads, worst 340 ms behind``."""
     count = len(staleness.stale)
     if not count:
-        return "no stale reads" if len(staleness.reads) else ""
+        return "no stale reads" if staleness.rules_out_stale_reads else ""
     words = f"{count:,} stale read{'s' if count > 1 else ''}, worst "
     most = int(staleness.versions.max())
     versions = f"{most:,} version{'s' if most > 1 else ''} behind"

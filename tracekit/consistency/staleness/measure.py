@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
+from tracekit.consistency.examined import why_no_real_time
 from tracekit.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER
@@ -128,6 +129,16 @@ class Staleness:
                 break
             least, most = (least, least) if outcome == atomicity.ATOMIC else (least + 1, most)
         return least, most
+
+    @property
+    def rules_out_stale_reads(self) -> bool:
+        """Whether the recording shows that no read was stale. It is not enough that none is certainly stale.
+
+        A read may be left out because its value was written twice, or be excused by clocks or an unknown start.
+        """
+        operations = self.history.operations
+        is_timed = bool((operations.invoke >= 0).all()) and why_no_real_time(operations) is None
+        return is_timed and not len(self.stale) and not len(self.history.sessions.unclear) and self.k == (1, 1)
 
     def _is_atomic(self, k: int) -> int:
         """Whether the reads of every key are k-atomic. The initial value counts as a write before all others."""

@@ -86,7 +86,7 @@ class Accesses:
         }
         if self.line is not None:
             columns |= {"source": constant(path.name, len(first)), "line": Column(self.line[first])}
-        return assemble(columns, at=str(path), path=str(path), run=Run(model=f"rw-register:initial={initial}"))
+        return assemble(columns, at=str(path), path=str(path), run=Run().inferring(f"rw-register:initial={initial}"))
 
 
 def with_lines(trace: Trace, steps: Accesses, name: str, data: bytes, separators: str = "") -> Trace:

@@ -84,7 +84,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if there is no record, TK236 if the file holds only one client of a report.
     """
-    builder, requests = TraceBuilder(run=Run(model="cas-register")), list[Request]()
+    builder, requests = TraceBuilder(run=Run().inferring("cas-register")), list[Request]()
     texts = {file: read_bytes(file) for file in (_files(path) if path.is_dir() else [path])}
     # Old reports lack the flag, and new ones leave it out where it is false.
     flags_creation = any(b'"IsCreate"' in data for data in texts.values())

@@ -86,9 +86,9 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
     elif not proof and choice is not None and choice.model.name != "set":
         return trace
     if "txn" in trace and step_names(trace) == {"r"} and _has_old_list(trace):
-        trace = replace(trace, run=replace(trace.run, model="list-append"))
+        trace = replace(trace, run=trace.run.inferring("list-append"))
     elif "txn" in trace and step_names(trace) == {"r", "w"}:  # Any other first value comes from a missing write.
-        trace = replace(trace, run=replace(trace.run, model="rw-register:initial=nil"))
+        trace = replace(trace, run=trace.run.inferring("rw-register:initial=nil"))
     coverage = {name: {"start": False, "end": True} for name in clients}
     note = Statement(Assumed.READER, f"not recorded here: the start of the test ({evidence})", about="coverage")
     return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, note))
@@ -117,7 +117,7 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
 def _maybe_filled(trace: Trace, choice: Choice, evidence: str) -> Trace:
     """Lets registers and counters start with any value. With several keys that is a guess, since some may be new."""
     option = choice.option(initial="any")
-    filled = replace(trace, run=replace(trace.run, model=choice.spelled(initial="any")))
+    filled = replace(trace, run=trace.run.inferring(choice.spelled(initial="any")))
     if "key" not in trace and _first_of_consecutive_indexes(trace) >= LATE_INDEX:
         guess = Guess(Assumed.INITIAL_VALUE, "initial value: any", evidence, option)
         return replace(filled, inferred=(*trace.inferred, guess))
@@ -263,7 +263,7 @@ def with_fresh_keys(trace: Trace) -> Trace:
         return trace
     evidence = "jepsen.independent starts every key anew, and the test is recorded from its first key on"
     guess = Guess(Assumed.INITIAL_VALUE, "initial value: nil", evidence, f"--model {MODEL}")
-    return replace(trace, run=replace(trace.run, model=MODEL), inferred=(*trace.inferred, guess))
+    return replace(trace, run=trace.run.inferring(MODEL), inferred=(*trace.inferred, guess))
 
 
 def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Column) -> bool:

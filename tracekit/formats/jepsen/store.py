@@ -72,9 +72,7 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
         return trace
     recorded = ", ".join(filter(None, [workload, *levels, model if "=" in (model or "") else ""]))
     note = Statement(Assumed.MODEL, f"the test: {recorded} (from {name})")
-    return replace(
-        trace, run=replace(trace.run, model=model or trace.run.model, claims=claims), inferred=(*trace.inferred, note)
-    )
+    return replace(trace, run=replace(trace.run.inferring(model), claims=claims), inferred=(*trace.inferred, note))
 
 
 def log_beside(history: Path) -> Path | None:

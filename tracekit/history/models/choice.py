@@ -55,6 +55,7 @@ class Chosen(StrEnum):
     DECLARED = "declared"
     INFERRED = "inferred"
     WORKLOAD = "workload"
+    BY_READER = "inferred from the recording"
 
 
 @immutable_value

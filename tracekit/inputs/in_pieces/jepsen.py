@@ -144,6 +144,6 @@ def _finish(excerpt: Excerpt, piece: Trace) -> Trace:
     coverage = {name: {"start": False, "end": True} for name in start["late"]}
     return replace(
         piece,
-        run=replace(run, model=run.model or start["model"], coverage=coverage),
+        run=replace(run.inferring(run.model or start["model"]), coverage=coverage),
         inferred=tuple(dict.fromkeys([*piece.inferred, *map(statement_from, memory["statements"])])),
     )

@@ -14,6 +14,7 @@ from tracekit.base.arrays import Bool, order_by
 from tracekit.formats.times import as_typed, nanoseconds
 from tracekit.formats.words import split_words
 from tracekit.history.models import MODELS
+from tracekit.history.models.objects import COUNTING
 from tracekit.mappings.drafts.guesses import (
     ANSWERED,
     CALLS,
@@ -222,6 +223,7 @@ class _Calls:
         """Writes the line for the names of the calls. One that no model has is listed, ready to be given a meaning."""
         unknown = [word for word, name in self.names.items() if name.lower() not in KNOWN_CALLS]
         values = {word: "write" if name == "delete" else name for word, name in self.names.items() if name != REPLY}
+        values |= {word: word.lower() for word in self.words("inc") if word.lower() in COUNTING}  # Findings quote it.
         values = {word: name for word, name in values.items() if word != name or word in unknown}
         replies = {self.f: self.words(REPLY)} if self.words(REPLY) else None
         note = '# No model has some of these calls. Say in `values` what each is, such as "read" or "write".'

@@ -21,6 +21,7 @@ from tracekit.base.words import clean
 from tracekit.formats.times import UNITS
 from tracekit.formats.values import Values
 from tracekit.formats.words import WORDS, split_words
+from tracekit.history.models.objects import COUNTING
 from tracekit.mappings.drafts.guesses import CALLS, TIMELESS, any_of, has_word, is_named, outcome_of, words
 from tracekit.mappings.drafts.log_columns import LIKE_A_PROCESS, SAMPLE, LogColumns, Strings, as_key, inline
 from tracekit.mappings.events import CLIENT
@@ -301,7 +302,7 @@ class _Trial:
         odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
         if odd and self.where("f", "write"):
             yield Doubt("unsure", "f", f"Is the call `{min(odd)}` a read, a write, or to be ignored?")
-        if not self.where("f", "write") or self.where("f", "cas", "append", "inc", "add"):
+        if not self.where("f", "write") or self.where("f", "cas", "append", *COUNTING, "add"):
             return
         reads = self.succeeded("read")
         seen = {self.value(k, "answer") for k in reads}
