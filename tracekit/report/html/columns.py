@@ -40,6 +40,7 @@ class Columns:
     Parameters
     ----------
     part: the events to include, or None for all.
+    checked: how many rows the checks saw. Later rows are single lines of other logs, so their messages are never lost.
 
     Attributes
     ----------
@@ -48,7 +49,8 @@ class Columns:
     by_process: the same rows in program order.
     """
 
-    def __init__(self, execution: Execution, part: Part | None = None) -> None:
+    def __init__(self, execution: Execution, part: Part | None = None, checked: int | None = None) -> None:
+        self.checked = len(execution.trace) if checked is None else checked
         self.execution, self.trace, self.part = execution, execution.trace, part
         self.times, self.whole = execution.derive(Times), execution.derive(Numbering)
         self.rows = self.whole.rows if part is None else part.rows
@@ -104,7 +106,7 @@ class Columns:
             "received": numbers(received[forward]),
             "distance": numbers((received - sent)[forward]),
             "unordered": self._among(self.execution.happens_before.unordered),
-            **{mark: self._among(rows) for mark, rows in marks.items()},
+            **{mark: self._among(rows[rows < self.checked]) for mark, rows in marks.items()},
         }
 
     def _among(self, rows: Rows) -> dict[str, Any]:

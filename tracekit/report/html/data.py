@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import accumulate
 from typing import Any
 
 import numpy as np
 
 from tracekit.base.statements import code_of, facts_of
 from tracekit.blame import causes_first
+from tracekit.causes import explained, with_server_events
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import checks
@@ -21,6 +24,7 @@ from tracekit.report.accounts import describe_accounts
 from tracekit.report.divergence import Divergence
 from tracekit.report.headline import tally
 from tracekit.report.html import overview
+from tracekit.report.html.allowed import explanations
 from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
@@ -64,11 +68,21 @@ class Report:
         self.result, self.execution, self.prefix, self.compared = result, execution, prefix, compared
 
     @cached_property
+    def checks(self) -> list[CheckResult]:
+        """The results of the checks, with as many violations as the page lists."""
+        return [self._list_more_violations(check) for check in self.result.checks]
+
+    @cached_property
+    def drawn(self) -> Execution:
+        """The run together with the servers' log lines that causes rest on. No check has seen those."""
+        return with_server_events(self.execution, self.checks)
+
+    @cached_property
     def articles(self) -> list[Article]:
         """All articles: required violations first, then unknown verdicts, then the rest."""
         known = checks()
         articles: list[Article] = []
-        results = causes_first(map(self._list_more_violations, self.result.checks))
+        results = causes_first(self.checks)
         for check in sorted(results, key=lambda c: (not c.required, ORDER.index(c.verdict))):
             about = known.get(check.check)
             listed = [
@@ -87,7 +101,13 @@ class Report:
         options = replace(options, listed=LISTED, budget_s=min(options.budget_s, BUDGET_S))
         again = checks()[check.check].run(Execution(trace, options), options)
         same = (again.violations_total, again.violations[:listed]) == (check.violations_total, check.violations)
-        return replace(check, violations=again.violations) if same else check
+        if not same:
+            return check
+        more = explained(replace(check, violations=again.violations[listed:]), self.execution).violations
+        # These are known to rest on the same broken assumption only if all the first ones do.
+        broken = {violation.broken_assumption for violation in check.violations}
+        more = tuple(replace(one, broken_assumption=min(broken)) for one in more) if len(broken) == 1 else more
+        return replace(check, violations=(*check.violations, *more))
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""
@@ -139,9 +159,9 @@ class Report:
         )
 
     @cached_property
-    def leaders(self) -> CheckResult | None:
+    def leaders(self) -> Article | None:
         """The measurement of who led when, if the run has leaders or elections."""
-        return next((check for check in self.result.checks if check.check == "timing.leaders" and check.facts), None)
+        return next((a for a in self.articles if a.check.check == "timing.leaders" and a.check.facts), None)
 
     @cached_property
     def snapshot(self) -> Article | None:
@@ -197,17 +217,28 @@ class Report:
         figures = [figure.to_json() for figure in charts(self.execution)]
         return compress(f"[{','.join(figures)}]".encode()) if figures else ""
 
+    @cached_property
+    def _explanations(self) -> list[str]:
+        result = replace(self.result, checks=tuple(self.checks))
+        return [json.dumps(one) for one in explanations(result, self.execution, self.articles)]
+
+    def _pack_explanations(self, size: int) -> str:
+        """Packs as many explanations as fit into `size` characters before they are compressed."""
+        ends = accumulate(map(len, self._explanations))
+        kept = [one for one, end in zip(self._explanations, ends, strict=True) if end <= size]
+        return compress(f"[{','.join(kept)}]".encode()) if kept else ""
+
     def data(self, size: int = SIZE, asked: Sequence[str] = ()) -> dict[str, Any]:
         """Everything that the diagram needs (``page.schema.json``), in about `size` characters. O(n), vectorized.
 
         asked: events whose surroundings must be included if the whole run does not fit.
         """
-        execution = self.execution
+        execution = self.drawn
         fits = len(execution.trace) <= max(MIN_EVENTS, size // MIN_EVENT_SIZE)
         part = (
             None if fits else part_of(execution, max(MIN_EVENTS, size // AMPLE_EVENT_SIZE), self._named_events(), asked)
         )
-        columns = Columns(execution, part)
+        columns = Columns(execution, part, len(self.execution.trace))
         findings = {article.id: _finding(article, columns) for article in self.articles}
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
@@ -217,6 +248,7 @@ class Report:
         times = columns.times
         data = {
             "processes": list(execution.trace.processes),
+            "partial": list(execution.trace.processes[len(self.execution.trace.processes) :]),
             "time": {
                 "label": times.label if times.name else "the order of events",
                 "unit": times.unit,
@@ -228,6 +260,7 @@ class Report:
             "holdings": holdings(columns),
             "faults": faults(columns),
             "charts": self.charts,
+            "explanations": self._pack_explanations(size // 3),
             "show": f"tracekit show {shlex.quote(self.result.trace.path or 'TRACE')}",
         }
         return data | {"events": columns.pack(named, size - len(str(data)))}
@@ -235,12 +268,12 @@ class Report:
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
         if self.leaders:
-            return _drawn("holds", False, [], leaders_picture(self.leaders.facts, self.execution), columns)
+            return _drawn("holds", False, [], leaders_picture(self.leaders.check.facts, self.execution), columns)
         return _finding(self.snapshot, columns) if self.snapshot else _drawn("holds", False, [], None, columns)
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
-        row_of = self.execution.derive(Numbering).row_of
+        row_of = self.drawn.derive(Numbering).row_of
         return [(piece, k % 2 == 1 and row_of(piece) is not None) for k, piece in enumerate(EVENT.split(text))]
 
     def _named_events(self) -> list[str]:
@@ -263,7 +296,11 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     check, steps = article.check, article.steps
     if article.story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
-    return _drawn(str(check.verdict), check.required, steps, article.story.moment if article.story else None, columns)
+    finding = _drawn(str(check.verdict), check.required, steps, article.story and article.story.moment, columns)
+    cause, names = article.story and article.story.cause, columns.trace.processes
+    if cause and cause.server in names:
+        finding["server"] = names.index(cause.server)
+    return finding
 
 
 def _drawn(

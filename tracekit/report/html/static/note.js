@@ -1,15 +1,16 @@
 // @ts-check
 // The status line below the lanes: how much of the run is shown, what is missing, and whether a cut is consistent.
 
-import { el, number, plural } from "./dom.js";
+import { el, number, plural, shortened } from "./dom.js";
 
 /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {string} served how to load more events; empty without a server */
-export function note({ events, faults, show }, viewport, served) {
-  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part)), " Drag the cut at a process; with Shift all of it."];
+export function note({ events, partial, faults, show }, viewport, served) {
+  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length)), " Drag the line to move the cut; Shift moves all of it."];
   const [first, last] = viewport.seen();
   const total = events.place(events.count);
   /** @type {any[]} */
   const parts = [`${number(total && Math.max(0, events.place(last) - events.place(first) + 1))} of ${plural(total, "event")}`];
+  if (partial.length) parts.push(` · for ${shortened(partial.join(", "), 60)}, only the lines that explain a finding are drawn`);
   if (faults.omitted) parts.push(` · the last ${plural(faults.omitted, "fault event")} are not drawn`);
   if (served && !events.complete(first, last)) parts.push(` · ${served}`);
   if (!served && events.part) {

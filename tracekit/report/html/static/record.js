@@ -8,7 +8,7 @@ import { path, relation } from "./order.js";
 /** @param {any} run @param {number} event @param {{cone: import("./order.js").Cone | null, second: number}} selection */
 export function record(run, event, { cone: chosen, second }) {
   const { events, time, omitted } = run;
-  const [least, most] = events.part || events.marks.unordered.size ? ["at least ", "at most "] : ["", ""];
+  const [least, most] = events.part || events.marks.unordered.size || run.partial.length ? ["at least ", "at most "] : ["", ""];
   const rows = [...events.fields.values()].map((field) => [field.name, field.at(event)]).filter(([, value]) => value !== null);
   const around = chosen && chosen.event === event ? chosen : null;
   return el("div", {},
@@ -17,7 +17,7 @@ export function record(run, event, { cone: chosen, second }) {
     el("p", { class: "muted" }, events.marks.untimed.has(event) ? "no time recorded" : time.unit && `${timeText(events.time[event], time.unit)} from the start`),
     marks(events, event),
     around && el("p", { class: "relations" }, el("b", { class: "past" }, `◀ ${least}${number(around.past)} before`), " · ",
-      el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length ? "concurrent" : "of other processes: no message orders them"}`),
+      el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length && !run.partial.length ? "concurrent" : "of other processes: no message orders them"}`),
     chosen && second >= 0 && second !== chosen.event && between(run, chosen, second),
     el("dl", { class: "fields" }, rows.map(([name, value]) => [el("dt", {}, traced(name)), el("dd", {}, traced(value), " ", inUnits(name, value))])),
     omitted.length > 0 && el("p", { class: "muted" }, `Not in this page, to keep it small: ${omitted.join(", ")}. `,
@@ -39,12 +39,12 @@ function marks({ marks: { lost, unsent, ambiguous, unordered } }, event) {
 }
 
 /** Describes how two events are ordered, and by which messages. @param {any} run @param {import("./order.js").Cone} chosen @param {number} second */
-function between({ events }, chosen, second) {
+function between({ events, partial }, chosen, second) {
   const how = relation(events, chosen, second);
   const [first, last] = how === "past" ? [second, chosen.event] : [chosen.event, second];
   const [a, b] = [traced(events.name(first), "id"), traced(events.name(last), "id")];
   if (how === "unknown") return el("p", { class: "between" }, "This page cannot tell whether messages order ", a, " and ", b, ": it lacks some of those between them.");
-  if (how === "concurrent" && !events.sent.length) return el("p", { class: "between" }, "No message orders ", a, " and ", b, ".");
+  if (how === "concurrent" && (!events.sent.length || partial.length)) return el("p", { class: "between" }, partial.length ? "No message in this page orders " : "No message orders ", a, " and ", b, ".");
   if (how === "concurrent") return el("p", { class: "between" }, a, " and ", b, " are concurrent: neither can have known of the other.");
   const chain = path(events, first, last) || [];
   return el("div", { class: "between" }, el("p", {}, a, " happens before ", b, chain.length ? ":" : ": both are events of one process."),

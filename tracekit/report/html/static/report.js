@@ -1,6 +1,7 @@
 // @ts-check
 // Controls one run's part of the page: the open finding, the selected step and events, and their views.
 
+import { allowed } from "./allowed.js";
 import { drawCharts } from "./charts.js";
 import { cutOf } from "./cut.js";
 import { button, el, number, plural } from "./dom.js";
@@ -61,6 +62,7 @@ export class Report {
     this.turns = this.articles.filter((article) => article.dataset.turn !== undefined);
     this.article = this.articles[0];
     this.details = el("aside", { class: "record", "aria-label": "Event" });
+    this.why = el("section", { class: "allowed", "aria-live": "polite" });
     this.log = el("section", { class: "listing" });
     this.picture = el("section", { class: "moment" });
     this.note = el("span", { class: "muted note" });
@@ -115,6 +117,7 @@ export class Report {
     await this.run.events.read();
     this.viewport?.paint();
     this.point(-1);
+    this.#explain();
     this.#list();
     await this.#charts();
   }
@@ -179,6 +182,7 @@ export class Report {
   #place() {
     const side = this.article.querySelector(".side");
     this.article.querySelector(".body")?.prepend(this.tabs, this.stage, this.picture);
+    side?.prepend(this.why);
     side?.append(this.details, this.log);
     this.article.scrollTop = 0;
   }
@@ -204,6 +208,7 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
+    viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
     viewport.setCut(null);
@@ -216,6 +221,7 @@ export class Report {
     else if (chosen >= 0) viewport.around(chosen);
     else viewport.fit();
     this.cone = chosen >= 0 ? cone(run.events, chosen) : null;
+    this.#explain();
     this.second = run.events.find(view.get("and") || "");
     viewport.select(this.cone, this.second);
     this.#listen();
@@ -311,7 +317,8 @@ export class Report {
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded. Click it to see its past and future."));
+      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded. Click it to see its past and future.",
+        run.explanations.size > 0 && " Click an operation to see why it is allowed."));
     }
   }
 
@@ -326,8 +333,15 @@ export class Report {
     viewport.select(this.cone, this.second);
     if (event >= 0) viewport.reveal(event);
     this.point(-1);
+    this.#explain();
+    if (this.why.firstChild) this.why.scrollIntoView({ block: "nearest" });
     requestAnimationFrame(() => this.#annotate());
     this.changed();
+  }
+
+  /** Says why the selected operation is allowed. */
+  #explain() {
+    this.why.replaceChildren(...(this.cone ? allowed(this.run, this.cone.event, (name) => this.#pick(name)) : []));
   }
 
   /** Selects the next event of the same process, or the nearest one in the lane above or below. @param {number} along @param {number} across */

@@ -1,6 +1,7 @@
 // @ts-check
 // What the page knows about one run: its events, its bands, and the events of its findings.
 
+import { readExplanations } from "./allowed.js";
 import { Events, FAULT } from "./events.js";
 import { integers, pause } from "./packing.js";
 import { theme } from "./theme.js";
@@ -15,8 +16,9 @@ export async function openRun(data) {
   const shown = [...events.processes.keys()].filter((p) => !events.lanes[p].length || events.kind[events.lanes[p][0]] !== FAULT);
   if (shown.every((p) => /^\d+$/.test(events.processes[p]))) shown.sort((p, q) => Number(events.processes[p]) - Number(events.processes[q]));
   const clients = new Set([...events.partner.keys()].map((event) => events.process[event]));
-  return { events, shown, clients, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
-    phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks };
+  return { events, shown, clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
+    phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
+    explanations: await readExplanations(data.explanations) };
 }
 
 /** @param {any} packed */

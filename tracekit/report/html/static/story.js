@@ -1,7 +1,7 @@
 // @ts-check
 // Draws the steps of a story in the lanes: their numbers, their labels, and the messages between them.
 
-import { visible } from "./dom.js";
+import { shortened, visible } from "./dom.js";
 import { FAULT } from "./events.js";
 
 /** @typedef {import("./drawing.js").Scene} Scene @typedef {import("./drawing.js").Step} Step */
@@ -52,6 +52,24 @@ export function drawSteps(s, current) {
     pen.fillText(String(s.story[k].number), x, y + 4);
     pen.textAlign = "left";
   });
+}
+
+/** Ties an operation to the server that responded, unless a message of the story already does. @param {Scene} s @param {number} event @param {number} server */
+export function drawServed(s, event, server) {
+  const { pen, colours, events } = s;
+  const [client, lane] = [s.lane.get(events.process[event]), s.lane.get(server)];
+  if (!client || !lane || client === lane || storyMessages(s).some(([from]) => events.process[from] === server)) return;
+  const ends = [event, events.partner.get(event) ?? event].map(s.x);
+  const [from, to] = [Math.max(s.left, Math.min(...ends) - 3), Math.min(s.right, Math.max(...ends) + 3)];
+  if (to <= from) return;
+  Object.assign(pen, { fillStyle: s.broken, globalAlpha: 0.12 });
+  pen.fillRect(from, Math.min(client.middle, lane.middle), to - from, Math.abs(client.middle - lane.middle));
+  Object.assign(pen, { globalAlpha: 1, font: `600 12px ${colours.sans}` });
+  pen.fillRect(from, lane.middle - 2, to - from, 4);
+  const text = `served by ${shortened(events.processes[server], 24)}`;
+  const places = placesAround((from + to) / 2, lane.middle, pen.measureText(text).width, LINE, -6);
+  const place = s.labels.place([text], lane.top > client.top ? places.slice(1) : places, LINE);
+  if (place) s.labels.backed([text], place, LINE, s.broken, colours.panel);
 }
 
 /** Keeps labels off the step numbers and, where possible, off the story's arrows. @param {Scene} s */

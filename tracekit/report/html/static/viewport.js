@@ -10,7 +10,7 @@ import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { Labels } from "./labels.js";
 import { arrangeLanes, layout } from "./layout.js";
 import { path } from "./order.js";
-import { drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
+import { drawServed, drawSteps, placeSteps, reserveSteps, stepPlaces } from "./story.js";
 import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 
 /** @typedef {import("./drawing.js").Step} Step */
@@ -29,6 +29,8 @@ export class Viewport {
   dragged = false;
   pointedAt = -1;
   broken = "";
+  /** The operation that breaks the rule, and the process that responded. @type {{step: Step | undefined, server: number} | null} */
+  served = null;
   /** The last scene that was drawn. @type {any} */
   scene = null;
   /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
@@ -278,7 +280,7 @@ export class Viewport {
   #layout(height) {
     const { events, shown, clients } = this.run;
     const rows = new Map(arrangeLanes(this.laneSpec, events.processes, shown).map((row) => [row.members[0], row]));
-    const inStory = new Set(this.story.map((step) => events.process[step.event]));
+    const inStory = new Set(this.story.map((step) => events.process[step.event]).concat(this.served?.server ?? []));
     const main = new Set([...rows].filter(([, row]) => row.members.some((p) => inStory.has(p))).map(([first]) => first));
     const placed = layout([...rows.keys()], main, clients, height, this.all);
     return { ...placed, lanes: placed.lanes.flatMap((lane) => {
@@ -352,6 +354,7 @@ export class Viewport {
     if (shown > FEW) drawDensity(s, this.axis);
     else if (missing.length) drawDensity(s, this.axis, (value) => missing.some((/** @type {any} */ gap) => gap.from < value && value < gap.to));
     drawGaps(s);
+    if (this.served?.step) drawServed(s, this.served.step.event, this.served.server);
     writePhases?.();
     writeHoldings();
     writeFaults();

@@ -60,6 +60,7 @@ export function draw(given, data) {
   const notes = [`Time runs to the right, not to scale.`,
     unstarted && "Only responses were recorded, so the start of each call is assumed.",
     states.length > 0 && `The top row shows one order that explains every response except the marked one${data.proven ? ". No order explains them all" : ""}.`,
+    operations.some(({ point }) => point !== null) && "Click an operation to see why it is allowed.",
     moment.total > operations.length && `${operations.length} of ${plural(moment.total, "operation")} are shown.`];
   const symbols = ["wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
   const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls

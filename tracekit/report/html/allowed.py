@@ -1,0 +1,49 @@
+"""The answers to "why is this allowed?" that a page carries, for ``static/allowed.js``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Rows, order_by
+from tracekit.execution import Execution
+from tracekit.report.html.article import Article
+from tracekit.report.html.packing import plain
+from tracekit.results import Result
+
+MAX_OPERATIONS, MAX_EVENTS = 1_000, 200_000
+"""How many operations are explained, in runs of up to what size. Each takes about a millisecond."""
+
+
+def explanations(result: Result, execution: Execution, articles: Sequence[Article]) -> list[dict[str, Any]]:
+    """Explains the operations nearest to the findings, or else the first ones. The most relevant come first."""
+    trace = execution.trace
+    if len(trace) > MAX_EVENTS or trace.outline is not None or not len(execution.operations):
+        return []
+    from tracekit.why import explain
+
+    violations = [(article, article.violation) for article in articles if article.violation]
+    anchors = {(article.check.check, violation.culprit): article.id for article, violation in reversed(violations)}
+    culprits = [trace.find(one.culprit) for article, one in violations if article.check.required and one.culprit]
+    rows = _nearest(execution.operations.row, [row for row in culprits if row is not None] or [0])
+    return [
+        {
+            "event": trace.event(row), "subject": why.subject.event, "check": why.check,
+            "sentences": plain([why.violation.summary] if why.violation else why.sentences),
+            "order": [[step.event, plain(step.text), step.source] for step in why.order],
+            "finding": anchors.get((why.check, why.violation.culprit), "") if why.violation else None,
+            "assumes": plain(why.rests_on),
+        }
+        for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items()
+    ]  # fmt: skip
+
+
+def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:
+    """Sorts rows by their distance from the nearest centre."""
+    ordered = np.sort(centres)
+    after = np.minimum(np.searchsorted(ordered, rows), len(ordered) - 1)
+    distance = np.minimum(np.abs(rows - ordered[after]), np.abs(rows - ordered[np.maximum(after - 1, 0)]))
+    nearest: Rows = rows[order_by(distance.astype(np.int64))]
+    return nearest
