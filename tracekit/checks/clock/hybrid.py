@@ -26,6 +26,7 @@ from tracekit.checks.clock.logical import (
     errors_of,
     link_to_falls,
 )
+from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.execution import Execution
@@ -160,7 +161,9 @@ class HybridClocks(LogicalClocks):
             heard = f" and it had heard of {before} ({self.event(cause)})" if code == AHEAD else ""
             right, why = f"({expected}, …)", f" The clock of {self.process(row)} showed {reading}{heard}."
         sentence = self.should_be(row, "hybrid time", stamp, right) + why
-        return Account(sentence, [cause], {"recorded": stamp, "expected": expected})
+        stamps = {at: [self.stamp(at)] for at in (cause, row) if at >= 0 and (at == row or code != BEHIND)}
+        picture = comparison(self.execution, "hybrid", row, stamps, [right], ["hybrid time"])
+        return Account(sentence, [cause], {"recorded": stamp, "expected": expected}, picture)
 
 
 @rule(

@@ -15,6 +15,7 @@ from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.threads import parallel_map, slices
 from tracekit.checks.clock.convention import CLASSES, MIN_EVIDENCE, SEND, Convention
+from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
@@ -172,11 +173,13 @@ class Account:
     ----------
     events: the rows of the other events that show it.
     facts: what was recorded and what was expected.
+    picture: see `Violation.moment`.
     """
 
     sentence: str
     events: Sequence[int]
     facts: Mapping[str, Any]
+    picture: Mapping[str, Any] | None = None
 
 
 class LogicalClocks(RowView):
@@ -304,7 +307,8 @@ class LogicalClocks(RowView):
         more = f" {following:,} more error{'s have' if following > 1 else ' has'} the same cause." if following else ""
         (anomaly, rule), at = ANOMALIES[code], self.trace.place(row)
         facts = {"rule": rule, **account.facts, "at": at, "consequences": following}
-        return self.violation(anomaly, account.sentence + more, (*account.events, row), facts)
+        violation = self.violation(anomaly, account.sentence + more, (*account.events, row), facts)
+        return replace(violation, moment=account.picture)
 
     def not_greater(self, row: int, cause: int, noun: str, stamp: Callable[[int], Any], expected: Any) -> Account:
         """Describes an event whose timestamp does not exceed that of its cause."""
@@ -314,7 +318,9 @@ class LogicalClocks(RowView):
         if not is_send and self.timed.restarted[row]:
             why += " A restart must not reset the clock."
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}
-        return Account(f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts)
+        stamps = {at: [stamp(at)] for at in (cause, row)}
+        picture = comparison(self.execution, noun, row, stamps, [facts["expected"]], [f"{noun} time"])
+        return Account(f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts, picture)
 
     def should_be(self, row: int, noun: str, recorded: object, expected: object) -> str:
         """``The vector clock of b:0 is [1, 1], should be [2, 1].``"""

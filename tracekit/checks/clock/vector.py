@@ -4,6 +4,7 @@ partial ordering"; Mattern 1989, "Virtual time and global states of distributed 
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 import numpy as np
 
@@ -30,6 +31,7 @@ from tracekit.checks.clock.logical import (
     errors_of,
     merge_systematic,
 )
+from tracekit.checks.clock.picture import comparison
 from tracekit.checks.clock.timed import Timed, may_have_learned
 from tracekit.checks.clock.unpaired import count_sends
 from tracekit.execution import Execution
@@ -264,6 +266,7 @@ class VectorClocks(CountingClocks):
             wanted=wanted, earlier=self.event(earlier),
         )  # fmt: skip
         facts: dict[str, object] = {"component": name, "recorded": here, "expected": wanted}
+        causes, picture = [r for r in (earlier, send) if r >= 0], None
         if not (code == FROM_THE_FUTURE and own) and trace.components <= MAX_SHOWN:
             clock, right, is_exact = self._corrected(row, component, wanted)
             if right != clock:
@@ -272,7 +275,18 @@ class VectorClocks(CountingClocks):
                     f"{self.should_be(row, 'vector clock', clock, expected)} It{sentence[len(self.event(row)) :]}"
                 )
                 facts |= {"recorded clock": clock, "expected clock": right}
-        return Account(sentence, [r for r in (earlier, send) if r >= 0], facts)
+                picture = self._picture(row, causes, right, is_exact)
+        return Account(sentence, causes, facts, picture)
+
+    def _picture(self, row: int, causes: list[int], right: list[int], is_exact: bool) -> dict[str, Any] | None:
+        """An event's vector below those of its causes, one column for each process."""
+        if len(right) > self.trace.components:
+            return None
+        every = np.arange(len(right))
+        stamps = {at: self.entries(np.full(len(every), at), every).tolist() for at in (*causes, row)}
+        expected = [n if is_exact or n == had else f"at least {n}" for n, had in zip(right, stamps[row], strict=True)]
+        columns = [f"events of {name}" for name in self.trace.processes[: len(right)]]
+        return comparison(self.execution, "vector", row, stamps, expected, columns)
 
     def _corrected(self, row: int, component: int, wanted: int) -> tuple[list[int], list[int], bool]:
         """An event's vector, the nearest right one, and whether the recording rules out larger ones.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -11,6 +12,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
 from tracekit.consistency.client_check import client_check
 from tracekit.consistency.convergence.final_reads import SETTLE, FinalReads, count_replicas, final_reads
+from tracekit.consistency.convergence.picture import final_values
 from tracekit.consistency.history import BEFORE
 from tracekit.consistency.session_history import MAX_LISTED, SessionHistory, applies, session_history, why_not
 from tracekit.consistency.staleness.measure import CLOCKS, staleness_of
@@ -35,7 +37,7 @@ def _why_not(execution: Execution) -> str:
 
 @client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not)
 def eventual(execution: Execution, options: Options) -> CheckResult:
-    """Once nobody writes any more, all replicas come to answer alike."""
+    """Once writes stop, all replicas eventually return the same value."""
     history, run = execution.derive(session_history), execution.trace.run
     real_time = execution.operations.real_time
     skew = real_time.skew_ns
@@ -200,4 +202,5 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
         "laggards": laggards[:MAX_LISTED],
     }
     ties = [(written, read, BEFORE) for read in reads]
-    return history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0])
+    violation = history.tied("replicas-differ" if len(by_value) > 1 else "writes-lost", text, ties, facts, reads[0])
+    return replace(violation, moment=final_values(history, final, key, lagging))

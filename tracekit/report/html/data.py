@@ -95,19 +95,18 @@ class Report:
     def _list_more_violations(self, check: CheckResult) -> CheckResult:
         """Reruns the check to describe more violations, if that is cheap. A user's monitor is never run twice."""
         trace, options, listed = self.execution.trace, self.execution.options, len(check.violations)
-        cut_short = options.listed == listed < min(check.violations_total, LISTED)
+        cut_short = 0 < options.listed == listed < min(check.violations_total, LISTED)
         if not (cut_short and check.required and check.check in checks() and len(trace) <= SMALL_RUN):
             return check
         options = replace(options, listed=LISTED, budget_s=min(options.budget_s, BUDGET_S))
         again = checks()[check.check].run(Execution(trace, options), options)
-        same = (again.violations_total, again.violations[:listed]) == (check.violations_total, check.violations)
-        if not same:
+        known = [violation.events for violation in check.violations]
+        more = [one for one in again.violations if one.events not in known]
+        if again.violations_total != check.violations_total or len(again.violations) - len(more) != listed:
             return check
-        more = explained(replace(check, violations=again.violations[listed:]), self.execution).violations
-        # These are known to rest on the same broken assumption only if all the first ones do.
-        broken = {violation.broken_assumption for violation in check.violations}
-        more = tuple(replace(one, broken_assumption=min(broken)) for one in more) if len(broken) == 1 else more
-        return replace(check, violations=(*check.violations, *more))
+        broken = check.violations[0].broken_assumption  # It is the same for all violations of a check.
+        added = replace(check, violations=tuple(replace(one, broken_assumption=broken) for one in more))
+        return replace(check, violations=(*check.violations, *explained(added, self.execution).violations))
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""

@@ -18,7 +18,7 @@ import jinja2
 from markupsafe import Markup
 
 from tracekit.base.statements import facts_of
-from tracekit.base.words import duration
+from tracekit.base.words import as_sentence, duration
 from tracekit.execution import Execution
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
@@ -122,7 +122,7 @@ def _template() -> jinja2.Template:
     )  # fmt: skip
     environment.filters |= {
         "paragraphs": _paragraphs, "code_spans": _code_spans, "fact": _format_fact, "heading": _heading,
-        "without_finding": _without_finding, "extent": extent, "sentence": _sentence,
+        "without_finding": _without_finding, "extent": extent, "sentence": as_sentence,
     }  # fmt: skip
     return environment.from_string(static("page.html"))
 
@@ -163,11 +163,6 @@ def _format_fact(value: Any, name: str = "") -> str:
 def _without_finding(reason: str) -> str:
     """A reason without the suspected violation that it quotes, which the article's heading already shows."""
     return str(facts_of(reason).get("caveat", reason))
-
-
-def _sentence(text: str) -> str:
-    """Adds a full stop if there is none."""
-    return text if text.endswith((".", "?", "!")) else f"{text}."
 
 
 def _heading(name: str) -> str:

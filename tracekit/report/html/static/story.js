@@ -68,7 +68,7 @@ export function drawServed(s, event, server) {
   pen.fillRect(from, lane.middle - 2, to - from, 4);
   const text = `served by ${shortened(events.processes[server], 24)}`;
   const places = placesAround((from + to) / 2, lane.middle, pen.measureText(text).width, LINE, -6);
-  const place = s.labels.place([text], lane.top > client.top ? places.slice(1) : places, LINE);
+  const place = s.labels.place([text], places, LINE, false) ?? s.labels.place([text], places, LINE);
   if (place) s.labels.backed([text], place, LINE, s.broken, colours.panel);
 }
 

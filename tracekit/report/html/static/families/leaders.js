@@ -82,8 +82,9 @@ function rowsOf({ word, unit, last, leaders, gaps, elections, faults }) {
     const name = own(gaps).every(({ certain }) => certain) ? "no leader" : "no known leader";
     for (const p of own(gaps)) add(name, p, p.certain ? "vacant" : "vacant unsure", [unit && long(p)], `There was no ${p.certain ? "" : "known "}leader${lasting(p)}.`);
     for (const p of own(elections)) {
-      const what = `${p.attempts > 1 ? `${number(p.attempts)} ` : ""}${p["pre-vote"] ? "pre-vote" : "election"}${p.attempts > 1 ? "s" : ""}`;
-      add("failed elections", p, "election", [p.reason], `${p.candidates.join(", ") || "A candidate"} failed in ${p.attempts > 1 ? "" : p["pre-vote"] ? "a " : "an "}${what}${term(p) && ` (${term(p)})`}${p.reason ? `: ${p.reason}` : ""}.`);
+      const what = p.attempts > 1 ? plural(p.attempts, p["pre-vote"] ? "pre-vote" : "election") : p["pre-vote"] ? "a pre-vote" : "an election";
+      const text = `${p.candidates.join(" and ") || "A candidate"} did not win ${what}${term(p) && ` (${term(p)})`}${p.reason ? `: ${p.reason}` : ""}.`;
+      add("failed elections", p, "election", [p.reason, p.reason?.replace(/ peers$/, "")], text);
     }
   }
   for (const p of faults) {

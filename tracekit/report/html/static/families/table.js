@@ -5,18 +5,21 @@ import { badge } from "../badge.js";
 import { el, traced } from "../dom.js";
 
 /**
- * @typedef {{text: string, event: string, wrong: boolean}} Cell `wrong` cells are highlighted
+ * @typedef {{text: string, event: string, wrong: boolean, right?: boolean}} Cell `wrong` cells are highlighted, and `right` ones show what they should be
  * @param {{title: string, note?: string, columns: string[], rows: Record<string, Record<string, Cell>>, colours?: Record<string, number>}} moment
  * @param {import("../badge.js").Story & {choose: (event: string) => void, theme: any}} data
  */
 export function draw({ title, note, columns, rows, colours = {} }, data) {
   const hues = [data.theme.sky, data.theme.olive, data.theme.pink, data.theme.green, data.theme.indigo];
   const part = (/** @type {string} */ text) => el("span", { class: "part", style: Object.hasOwn(colours, text) && `--phase: ${hues[colours[text]] ?? data.theme.phase(colours[text])}` }, traced(text));
+  const cells = Object.values(rows).flatMap((row) => columns.map((column) => row[column]).filter(Boolean));
+  const numbered = new Map([...cells, ...cells.filter(({ wrong }) => wrong)].map((entry) => [entry.event, entry])); // one cell of each step
+  const markOf = (/** @type {Cell} */ { wrong, right, event }) => (right ? "right" : !wrong ? "" : data.steps[data.stepOf(event)]?.wrong === false ? "evidence" : "asked");
   const cell = (/** @type {Cell | undefined} */ entry) => (entry
     ? el("td", { title: entry.event, onclick: () => data.choose(entry.event) },
-      el("div", { class: entry.wrong ? "cell asked" : "cell" }, entry.text.split(" / ").map(part), badge(data, entry.event)))
+      el("div", { class: `cell ${markOf(entry)}` }, entry.text.split(" / ").map(part), numbered.get(entry.event) === entry && badge(data, entry.event)))
     : el("td", { class: "muted" }, "–"));
   return el("figure", { class: "logs table leading" }, el("figcaption", {}, traced(title), note && el("span", {}, traced(note))),
-    el("table", {}, el("thead", {}, el("tr", {}, el("td", {}), columns.map((column) => el("th", { scope: "col" }, column)))),
+    el("table", {}, el("thead", {}, el("tr", {}, el("td", {}), columns.map((column) => el("th", { scope: "col" }, traced(column))))),
       el("tbody", {}, Object.entries(rows).map(([name, cells]) => el("tr", {}, el("th", { scope: "row" }, traced(name)), columns.map((column) => cell(cells[column])))))));
 }
