@@ -136,6 +136,11 @@ class TestNoFalseStatements:
         hints = analyze(recording(text))["timing.synchrony"].facts["hints"]
         assert hints == ["b may have missed 1 message sent to it while it was up"]
 
+    def test_a_message_in_flight_at_the_end_suggests_no_crash(self) -> None:
+        text = "a send message=1 peer=b time_ns=0\nb receive message=1 time_ns=5\na send message=2 peer=b time_ns=9"
+        assert not analyze(recording(text))["timing.synchrony"].facts["hints"]
+        assert analyze(recording(f"{text}\na idle time_ns=50"))["timing.synchrony"].facts["hints"]
+
     def test_the_crash_of_a_coordinator_explains_what_it_missed(self) -> None:
         assert not analyze(sample("two-phase-commit-blocks"))["timing.synchrony"].facts["hints"]
 

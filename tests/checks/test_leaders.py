@@ -81,6 +81,13 @@ def test_a_period_without_a_leader_begins_where_the_recording_shows(between: str
     assert measure(text).remark == "; ".join(filter(None, ["led by n1 (term 1), then n2 (term 2)", remark]))
 
 
+def test_a_leader_whose_log_ends_while_elections_fail_is_not_said_to_lead() -> None:
+    elections = "".join(f"n2 raft.become_candidate raft.term={term} time_ns={term * 1000}\n" for term in (2, 3, 4))
+    result = measure("n1 raft.become_leader raft.term=1 time_ns=0\n" + elections)
+    assert result.facts["leaders"][0]["ended"] == "unknown"
+    assert result.remark == "led by n1 (term 1); no known leader for 2 µs; 2 elections failed"
+
+
 def test_a_leader_without_a_log_is_known_from_its_followers() -> None:
     assert reigns(measure("n1 raft.learn_leader raft.term=4 raft.leader=n3").facts) == [("n3", 4)]
 

@@ -217,7 +217,11 @@ def hints(d: Delays) -> list[str]:
     sends = _unexplained(d, sends)
     to, processes = d.peer[sends], d.trace.processes
     after = d.time[sends] > d.last_seen[to]
-    unheard, ignored = (np.bincount(to[which], minlength=len(processes)) for which in (after, ~after))
+    # A message that was sent just before a log or the run ended may still have been in flight.
+    due = d.time[sends] + int(d.arrivals.delay.max(initial=0))
+    chosen = after, after & (due <= d.last_seen.max()), due <= d.last_seen[to]
+    unheard, overdue, ignored = (np.bincount(to[which], minlength=len(processes)) for which in chosen)
+    unheard[overdue == 0] = 0
     unheard[d.last_seen == NO_READING] = 0
     unheard[d.trace.process[d.trace.is_kind(Kind.CRASH)]] = 0
     return [

@@ -134,7 +134,7 @@ def test_replicas_that_never_agree() -> None:
     violation = found.violations[0]
     assert violation.anomaly == "replicas-differ" and violation.facts["laggards"] == ["s0"]
     assert violation.summary == (
-        "After the last write to key x the replicas still answer differently: 1 (s0), 2 (s1, s2)."
+        "After the last write to key x the replicas still return different values: 1 (s0), 2 (s1, s2)."
     )
     names = {e.event for e in violation.events}
     assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
@@ -204,7 +204,7 @@ def test_a_settle_time_lets_every_later_read_count() -> None:
         "operations": 3,
         "time_ns": 130,
     }
-    assert late.remark == "a write was missed by a session for up to 3 of its operations and 130 ns"
+    assert late.remark == "a write took up to 130 ns (3 operations) to become visible to a client"
     assert eventual(Execution(timed(reads, quiescent=True)), Options()).verdict is Verdict.HOLDS
     short = eventual(Execution(timed(reads[:1] + reads[4:] + reads[1:2], bounds={"settle_ns": 100})), Options())
     assert short.verdict is Verdict.HOLDS

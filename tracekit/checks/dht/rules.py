@@ -304,8 +304,8 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     expected = min(replicas / nodes, 1.0)
     most = min(expected + sqrt(log(1 / TAIL_PROBABILITY) / (2 * changes)), 1.0)
     words = f"each node that came or went moved {share:.0%} of the keys on average; expected: {expected:.0%}"
-    moved = f"A node that joined or left moved {share:.0%} of the keys on average"
-    uneven = Statement(Assumed.CONVENTION, f"{moved}; even hashing moves at most {most:.0%}.")
+    measured = f"A node that joined or left moved {share:.0%} of the keys on average"
+    uneven = Statement(Assumed.CONVENTION, f"{measured}; even hashing moves at most {most:.0%}.")
     return {
         "facts": {"changes": changes, "share moved": share, "share expected": expected, "share at most": most},
         "remark": words,

@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.words import count, duration, listed
+from tracekit.checks.leaders.reigns import next_stop
 from tracekit.checks.raft.groups import groups_of
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -54,11 +55,11 @@ def failover(raft: Raft) -> Finding:
 def leader_changes(raft: Raft) -> Iterator[dict[str, Any]]:
     """Each interval from a leader's last event to the election of its successor."""
     time, leaders = raft.numbers("time_ns"), raft.leaders.by("term")
-    stops = np.append(np.flatnonzero(~raft.still_leads), len(time))
+    stops = next_stop(raft.still_leads, leaders.at).tolist()
     all_timed = bool(raft.shows(time >= 0)[raft.members].all())
-    for old, new in pairwise(leaders.at.tolist()):
+    for (old, new), stop in zip(pairwise(leaders.at.tolist()), stops, strict=False):
         terms = raft.term[new] - raft.term[old]
-        reign = time[old : stops[np.searchsorted(stops, old, side="right")]]
+        reign = time[old:stop]
         alive = np.flatnonzero((reign >= 0) & (reign <= time[new]))
         if len(alive) and (terms == 1 or (terms > 1 and all_timed)):  # Otherwise another may have led in between.
             last = old + int(alive[-1])

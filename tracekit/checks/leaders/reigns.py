@@ -82,7 +82,9 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     by_term = bool((reigns.term >= 0).all())
     order = order_by(reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
     if len(order) and order[-1] < len(at) and log_ends[order[-1]]:
-        reigns.ending[order[-1]] = STILL_LEADING
+        # A log also ends when its process is killed. A later election suggests that.
+        is_challenged = time[roles.stands].max(initial=-1) > time[last[order[-1]]] and not roles.all_recorded
+        reigns.ending[order[-1]] = UNKNOWN if is_challenged else STILL_LEADING
     return _with_kills(view, reigns[order], time)
 
 

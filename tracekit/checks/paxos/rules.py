@@ -112,8 +112,8 @@ def agreement(paxos: Paxos) -> Finding:
             mine = chosen.facts
             mine = mine[(mine.instance == pair.instance[0]) & (mine.ballot == ballot) & (mine.value == value)]
             # The acceptors only follow the proposal, so it is the proposal that conflicts with the other value.
-            proposal = paxos.own(paxos.requests)
-            proposal = proposal[proposal.among(mine, "instance", "ballot", "value")].at[:1]
+            requests = paxos.own(paxos.requests)
+            proposal = requests[requests.among(mine, "instance", "ballot", "value")].at[:1]
             events += [(a, f"proposes {name}, ballot {ballot}") for a in proposal]
             events += [(a, f"accepts {name}, ballot {ballot}") for a in mine.at[: group.majority]]
             deciding.append(proposal[0] if len(proposal) else events[-1][0])
