@@ -121,9 +121,7 @@ def test_clients_without_messages_may_have_asked_any_side() -> None:
         nemesis fault stop-partition  index=5
     """
     result = measure(recording(text))
-    assert result.remark == (
-        "1 partition: 1 of 1 request got no answer (first: c1:2): availability was given up"
-    )
+    assert result.remark == ("1 partition: 1 of 1 request got no answer (first: c1:2): availability was given up")
     assert result.facts["longest"][0]["sides"][0]["processes"] is None
 
 
