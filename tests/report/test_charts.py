@@ -34,6 +34,17 @@ def test_of_many_operations_the_slowest_of_each_moment_are_shown() -> None:
     assert shown["c:1554"] == max(shown.values()) == 0.04
 
 
+def test_latencies_have_a_log_scale_and_a_band_for_each_fault() -> None:
+    script = Script(("c", "n1"))
+    script.event("c", "invoke", None, op=0, f="read")
+    script.event("n1", "crash")
+    script.event("n1", "restart", None, 30)
+    script.event("c", "ok", None, op=0, f="read", value=1)
+    layout = charts.latency(Execution(script.builder.build())).layout
+    assert layout.yaxis.type == "log"
+    assert [(band.name, band.x0, band.x1) for band in layout.shapes] == [("crash", 0.003, 0.033)]
+
+
 def test_a_stale_read_is_as_old_as_what_replaced_it() -> None:
     _, execution = stale_read()
     assert points(charts.staleness(execution)) == {"c2:0": 0.006}

@@ -63,6 +63,26 @@ def test_tables_say_who_did_what(sample: str, check: str) -> None:
     } == TABLES[sample, check]
 
 
+@pytest.mark.parametrize(
+    ("sample", "check", "rows"),
+    [
+        ("vector-missing-merge", "clock.vector", [["2", "0"], ["2", "1"], ["*1", "1"]]),
+        ("lamport-receive-not-after-send", "clock.lamport", [["2"], ["at least 3"], ["*2"]]),
+        ("sessions-eventual-replicas-differ", "consistency.eventual", [["2", "*1", "2"]]),
+    ],
+)
+def test_a_wrong_value_is_shown_with_the_right_one(sample: str, check: str, rows: list[list[str]]) -> None:
+    shown = moment(sample, check)["rows"].values()
+    assert [["*" * cell["wrong"] + cell["text"] for cell in cells.values()] for cells in shown] == rows
+
+
+def test_the_dark_parts_of_a_span_add_up_to_its_self_time() -> None:
+    result = analyze(read_trace(SAMPLES / "spans-slow-checkout.parquet"))
+    spans = result["request.time"].suspected[0].moment["spans"]
+    assert (spans[0]["end"] - spans[0]["start"], spans[0]["own"]) == (316_000_000, 20_000_000)
+    assert [sum(end - start for start, end in span["working"]) for span in spans] == [span["own"] for span in spans]
+
+
 def test_the_ring_shows_the_node_that_is_skipped() -> None:
     last = moment("dht-node-skipped", "dht.ring")["steps"][-1]
     ranks = {node["position"]: node["rank"] for node in last}
