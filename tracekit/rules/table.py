@@ -24,7 +24,7 @@ class Table:
     """
 
     def __init__(self, timeline: Timeline, positions: Sequence[int]) -> None:
-        self.timeline, self.positions = timeline, set(positions)
+        self.timeline, self.positions = timeline, list(positions)
         self.rows: dict[str, dict[str, dict[str, Any]]] = {}
         self.values: dict[str, str] = {}
 
@@ -44,7 +44,7 @@ class Table:
         )
         if short not in cell["text"].split(" / "):
             cell["text"] += f" / {short}"
-        if wrong and not cell["wrong"]:
+        if wrong and (not cell["wrong"] or at == self.positions[-1]):
             cell |= {"event": self.timeline.event(at), "wrong": True}
 
     def picture(self, title: str, columns: Iterable[str] = (), note: str = "") -> Mapping[str, Any] | None:

@@ -3,12 +3,14 @@
 The findings are plain HTML (``static/page.html``) and can be read without scripts. Scripts add the diagram:
 
 - ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of the findings.
+- ``article.py`` is one finding. ``overview.py`` and ``leaders.py`` describe the whole run, and ``allowed.py`` its
+  operations.
 - ``static/events.js`` holds the events as arrays, and ``order.js`` computes happens-before over them.
 - ``static/viewport.js`` shows a range of events along an axis (``axis.js``). ``drawing.js`` draws that range, and
   ``minimap.js`` draws the whole run.
 - ``charts.py`` builds the charts, and ``static/charts.js`` draws them with Plotly.
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
-  ``draw(moment, data)``, which is given `Violation.moment`.
+  ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the place of the lanes.
 - ``static/report.js`` controls one run's part of the page, and ``app.js`` handles the keyboard and the URL.
 
 ``page.schema.json`` defines the data that Python passes to the scripts. For a very large run, ``part.py`` chooses the

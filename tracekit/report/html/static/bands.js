@@ -95,7 +95,7 @@ export function drawFaults(s, faults) {
   for (const { fault, lane, begin, end } of seen) {
     const width = Math.max(1, end - begin - 1);
     s.legend.add("fault");
-    pen.globalAlpha = fault.kind === "crash" || fault.start === fault.end ? 0.35 : 0.16;
+    pen.globalAlpha = fault.kind === "crash" || fault.start === fault.end ? 0.24 : 0.16;
     pen.fillRect(begin, lane ? lane.top + 2 : -FAULT_ROW, width, lane ? lane.height - 4 : FAULT_ROW - 1);
     pen.globalAlpha = 0.05;
     if (!lane) pen.fillRect(begin, 0, width, s.height);

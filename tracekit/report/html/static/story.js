@@ -67,7 +67,7 @@ export function drawServed(s, event, server) {
   Object.assign(pen, { globalAlpha: 1, font: `600 12px ${colours.sans}` });
   pen.fillRect(from, lane.middle - 2, to - from, 4);
   const text = `served by ${shortened(events.processes[server], 24)}`;
-  const places = placesAround((from + to) / 2, lane.middle, pen.measureText(text).width, LINE, -6);
+  const places = placesAround((from + to) / 2, lane.middle, pen.measureText(text).width, LINE, 0);
   const place = s.labels.place([text], places, LINE, false) ?? s.labels.place([text], places, LINE);
   if (place) s.labels.backed([text], place, LINE, s.broken, colours.panel);
 }
@@ -125,7 +125,7 @@ function fontOf(s, step) {
 
 /** Positions (left, top) for a label around a point, best first. @param {number} x @param {number} y @param {number} width @param {number} height @param {number} distance @returns {[number, number][]} */
 function placesAround(x, y, width, height, distance) {
-  const lefts = [x - width / 2, x - 8, x + 8 - width, x + 8 + distance, x - 8 - distance - width];
-  const tops = [y - 13 - distance - height, y + 13 + distance];
+  const lefts = [x - width / 2, x - 8, x + 8 - width, x + 8 + 2 * distance, x - 8 - 2 * distance - width];
+  const tops = [0, distance].flatMap((away) => [y - 13 - away - height, y + 13 + away]);
   return lefts.flatMap((left) => tops.map((top) => /** @type {[number, number]} */ ([left, top])));
 }

@@ -33,7 +33,10 @@ export function draw({ operations, ties }, data) {
         const [from, to] = [boxes[tie.from], boxes[tie.to]];
         const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
         const straight = from.y === to.y ? Math.abs(to.x - from.x - column) < 1 && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
-        return arrow(from, to, straight ? 0 : from.y === to.y ? 64 : 30, labelOf(tie), cyclic.includes(tie));
+        const usual = straight ? 0 : from.y === to.y ? 64 : 30;
+        const others = Object.values(boxes).filter((box) => box !== from && box !== to);
+        const bend = [usual, ...(from.y === to.y ? [] : [90, 150, 210, 270, -90, -150])].find((each) => !passesThrough(from, to, each, others)) ?? usual;
+        return arrow(from, to, bend, labelOf(tie), cyclic.includes(tie));
       }),
       operations.map(({ event }, k) => svg("g", { class: `operation${k === operations.length - 1 ? " wrong" : ""}`, onclick: () => choose(event) },
         svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
@@ -53,6 +56,24 @@ function reaches(ties, from, to) {
   return reached.has(to);
 }
 
+/** The control point of an arrow's curve. @param {Box} from @param {Box} to @param {number} bend */
+function control(from, to, bend) {
+  const length = Math.hypot(to.x - from.x, to.y - from.y);
+  return [(from.x + to.x) / 2 + (bend * (to.y - from.y)) / length, (from.y + to.y) / 2 - (bend * (to.x - from.x)) / length];
+}
+
+/** A coordinate along a quadratic curve. @param {number} t @param {number} a @param {number} b @param {number} c */
+function along(t, a, b, c) {
+  return (1 - t) ** 2 * a + 2 * t * (1 - t) * b + t ** 2 * c;
+}
+
+/** Whether an arrow would run behind a box. @param {Box} from @param {Box} to @param {number} bend @param {Box[]} boxes */
+function passesThrough(from, to, bend, boxes) {
+  const [x, y] = control(from, to, bend);
+  return Array.from({ length: 41 }, (_, k) => k / 40).some((t) =>
+    boxes.some((box) => Math.abs(along(t, from.x, x, to.x) - box.x) < box.half + 8 && Math.abs(along(t, from.y, y, to.y) - box.y) < HALF + 6));
+}
+
 /** Where the line from a box's centre to a point leaves the box. @param {Box} box @param {number} x @param {number} y */
 function rim(box, x, y) {
   const share = Math.min((box.half + 2) / Math.abs(x - box.x), ((box.tall ?? HALF) + 2) / Math.abs(y - box.y));
@@ -61,14 +82,12 @@ function rim(box, x, y) {
 
 /** @param {Box} from @param {Box} to @param {number} bend to its left @param {string} text @param {boolean} cyclic */
 export function arrow(from, to, bend, text, cyclic) {
-  const length = Math.hypot(to.x - from.x, to.y - from.y);
-  if (!length) return null;
-  const [x, y] = [(from.x + to.x) / 2 + (bend * (to.y - from.y)) / length, (from.y + to.y) / 2 - (bend * (to.x - from.x)) / length];
+  if (from.x === to.x && from.y === to.y) return null;
+  const [x, y] = control(from, to, bend);
   const [[x1, y1], [x2, y2]] = [rim(from, x, y), rim(to, x, y)];
   const t = from.y === to.y ? 0.5 : bend ? 0.5 : 0.75; // arrows between rows cross at their midpoints
   const side = Math.sign(bend * (to.y - from.y));
-  const along = (/** @type {number} */ a, /** @type {number} */ b, /** @type {number} */ c) => (1 - t) ** 2 * a + 2 * t * (1 - t) * b + t ** 2 * c;
   return svg("g", { class: cyclic ? "tie cyclic" : "tie" }, svg("path", { d: `M${x1} ${y1}Q${x} ${y} ${x2} ${y2}` }),
     svg("polygon", { points: "1,0 -9,4.5 -9,-4.5", transform: `translate(${x2} ${y2}) rotate(${(Math.atan2(y2 - y, x2 - x) * 180) / Math.PI})` }),
-    svg("text", { x: along(x1, x, x2) + 5 * side, y: along(y1, y, y2) + (from.y === to.y ? -5 : 4), "text-anchor": ["end", "middle", "start"][side + 1] }, text));
+    svg("text", { x: along(t, x1, x, x2) + 5 * side, y: along(t, y1, y, y2) + (from.y === to.y ? -5 : 4), "text-anchor": ["end", "middle", "start"][side + 1] }, text));
 }
