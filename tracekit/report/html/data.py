@@ -292,11 +292,11 @@ def _difference(divergence: Divergence, side: int, columns: Columns) -> dict[str
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
     """What the diagram shows of an article: its story, or the events between which a search gave up."""
-    check, steps = article.check, article.steps
-    if article.story is None and check.verdict is Verdict.UNKNOWN:
+    check, story, steps = article.check, article.story, article.steps
+    if story is None and check.verdict is Verdict.UNKNOWN:
         steps = [(Step(event, text), "") for event, text in _undecided_range(check.facts)]
-    finding = _drawn(str(check.verdict), check.required, steps, article.story and article.story.moment, columns)
-    cause, names = article.story and article.story.cause, columns.trace.processes
+    finding = _drawn(str(check.verdict), check.required, steps, story.moment if story else None, columns)
+    cause, names = story.cause if story else None, columns.trace.processes
     if cause and cause.server in names:
         finding["server"] = names.index(cause.server)
     return finding

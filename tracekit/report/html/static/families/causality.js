@@ -33,7 +33,8 @@ export function draw({ operations, ties }, data) {
         const [from, to] = [boxes[tie.from], boxes[tie.to]];
         const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
         const straight = from.y === to.y ? Math.abs(to.x - from.x - column) < 1 && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
-        const usual = straight ? 0 : from.y === to.y ? 64 : 30;
+        const below = !shared && rows.length > 1 && from.y === TOP + ROW * (rows.length - 1) && to.x > from.x; // no other arrow runs below the last row
+        const usual = straight ? 0 : from.y !== to.y ? 30 : below ? -64 : 64;
         const others = Object.values(boxes).filter((box) => box !== from && box !== to);
         const bend = [usual, ...(from.y === to.y ? [] : [90, 150, 210, 270, -90, -150])].find((each) => !passesThrough(from, to, each, others)) ?? usual;
         return arrow(from, to, bend, labelOf(tie), cyclic.includes(tie));
