@@ -15,6 +15,7 @@ from tests.report.runs import HOSTILE, end_times_only
 from tests.report.test_data import SCHEMA
 from tracekit.report.html import allowed
 from tracekit.report.html.data import Report
+from tracekit.report.html.leaders import leaders_picture
 from tracekit.results import Result
 from tracekit.why import explain
 
@@ -149,6 +150,14 @@ def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> Non
     tab.page.locator(".period.election text").first.click()
     tab.says(".record .id", facts["failed elections"][0]["from"])
     assert tab.page.locator(".lanes").is_visible()
+
+
+def test_the_picture_of_leaders_ends_where_their_list_does() -> None:
+    result = tracekit.analyze(SAMPLES / "multi-paxos-ignore-reports.parquet")
+    facts = result["timing.leaders"].facts
+    picture = leaders_picture({**facts, "leaders": facts["leaders"][:2]}, result.require_execution())
+    assert picture["until"] == picture["leaders"][1]["start"] < picture["last"]
+    assert len(picture["gaps"]) == 1
 
 
 def test_a_healthy_snapshot_is_drawn_as_a_cut(tab: Tab, show: Opener) -> None:

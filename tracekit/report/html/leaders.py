@@ -25,10 +25,10 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
     def place_of_row(row: int | None) -> int | None:
         return last if row is None else times.at(row) if timed else int(numbering.position[row])
 
-    def place(period: Mapping[str, Any], end: str) -> int | None:
-        return period[f"{end}, ns"] - times.origin if timed else place_of_row(numbering.row_of(period[end]))
+    def place(period: Mapping[str, Any], end: str) -> int:
+        return int(period[f"{end}, ns"] - times.origin if timed else place_of_row(numbering.row_of(period[end])) or 0)
 
-    lists = {
+    lists: dict[str, list[dict[str, Any]]] = {
         key: [{**period, "start": place(period, "from"), "end": place(period, "to")} for period in facts[name]]
         for name, key in LISTS.items()
     }
@@ -37,7 +37,13 @@ def leaders_picture(facts: Mapping[str, Any], execution: Execution) -> dict[str,
          "end": place_of_row(e.end), "from": execution.trace.event(e.start)}
         for e in episodes(execution.trace, execution.derive(fault_rows).tolist()) if e.start != e.end
     ]  # fmt: skip
+    # The facts list only the first periods of a long run. Beyond them, an empty row would be a false statement.
+    until = min(
+        (max(period["start"] for period in lists[key]) for name, key in LISTS.items()
+         if facts["totals"][name] > len(lists[key]) > 0), default=last,
+    )  # fmt: skip
+    lists["faults"] = [fault for fault in faults if None not in (fault["start"], fault["end"])]
     return {
-        "picture": "leaders", "word": facts["term is called"], "unit": "ns" if timed else "", "last": last, **lists,
-        "faults": [fault for fault in faults if None not in (fault["start"], fault["end"])],
+        "picture": "leaders", "word": facts["term is called"], "unit": "ns" if timed else "", "last": last,
+        "until": until, **{key: [one for one in some if one["start"] <= until] for key, some in lists.items()},
     }  # fmt: skip

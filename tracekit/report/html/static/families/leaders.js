@@ -6,16 +6,16 @@ import { el, number, plural, shortened, svg, timeText, traced, widthOf } from ".
 
 /**
  * @typedef {{start: number, end: number, from: string} & Record<string, any>} Period see `leaders.py`
- * @typedef {{word: string | null, unit: string, last: number, leaders: Period[], gaps: Period[], elections: Period[], faults: Period[]}} Moment
+ * @typedef {{word: string | null, unit: string, last: number, until: number, leaders: Period[], gaps: Period[], elections: Period[], faults: Period[]}} Moment the axis ends at `until`
  * @typedef {{start: number, end: number, from: string, kind: string, labels: string[], text: string, term?: number, group?: any}} Bar labels: the first that fits is shown
  */
 
-const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 12];
+const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 6];
 const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "to the end of the recording"]]);
 
 /** @param {Moment} moment @param {{width: number, theme: any, reveal: (event: string) => void}} data */
 export function draw(moment, { width, theme, reveal }) {
-  const { unit, last } = moment;
+  const { unit, until: last } = moment;
   const all = rowsOf(moment);
   const rows = all.filter(({ leader }, k) => !leader || all.slice(0, k).filter((row) => row.leader).length < MAX_ROWS);
   const groups = new Set([...moment.leaders, ...moment.gaps, ...moment.elections].map(({ group }) => group)).size;
@@ -28,15 +28,16 @@ export function draw(moment, { width, theme, reveal }) {
   const row = (/** @type {{name: string, bars: Bar[]}} */ { name, bars }, /** @type {number} */ k) => {
     const y = TOP + ROW * k + ROW / 2;
     const sorted = bars.toSorted((a, b) => a.start - b.start);
+    const dense = bars.length > (right - left) / 10; // widening each bar would exaggerate their total
     let free = left;
-    return svg("g", {}, svg("line", { x1: left, x2: right, y1: y, y2: y }), svg("text", { class: "row", x: 0, y: y + 4 }, shortened(name, letters)),
+    return svg("g", { class: dense && "dense" }, svg("line", { x1: left, x2: right, y1: y, y2: y }), svg("text", { class: "row", x: 0, y: y + 4 }, shortened(name, letters)),
       sorted.map((bar, at) => {
-        const [from, to] = [x(bar.start), Math.max(x(bar.start) + 3, x(bar.end))];
+        const [from, to] = [x(bar.start), Math.max(x(bar.start) + (dense ? 0.2 : 3), x(bar.end))];
         const next = at + 1 < sorted.length ? x(sorted[at + 1].start) : right;
         const fitting = (/** @type {number} */ room) => bar.labels.find((text) => widthOf(text, `12px ${theme.sans}`) + 8 < room);
         const [inside, beside] = [fitting(Math.min(to, next) - from), fitting(next - to)];
         const [label, place] = inside && inside.length >= (beside ?? "").length ? [inside, from + 4] : [beside, to + 4];
-        const shown = label && place >= free;
+        const shown = !dense && label && place >= free;
         if (shown) free = place + widthOf(label, `12px ${theme.sans}`);
         return svg("g", { class: `period ${bar.kind}`, style: `--phase: ${theme.phase(bar.term ?? 1)}`, onclick: () => reveal(bar.from) }, svg("title", {}, bar.text),
           svg("rect", { x: from, y: y - BAR / 2, width: to - from, height: BAR, rx: 3 }), shown && svg("text", { x: place, y: y + 4 }, label));
@@ -44,8 +45,9 @@ export function draw(moment, { width, theme, reveal }) {
   };
   const changes = all.flatMap(({ bars }) => bars).filter(({ kind }) => kind !== "fault").sort((a, b) => a.start - b.start || a.end - b.end);
   const lines = (/** @type {Bar[]} */ some) => el("table", { class: "changes" }, some.map((bar) => el("tr", { onclick: () => reveal(bar.from) },
-    el("td", { class: "muted" }, unit ? timeText(bar.start, unit, last / 300, last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
+    el("td", { class: "muted" }, unit ? timeText(bar.start, unit, Math.min(1e7, last / 300), last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
   const notes = [unit ? "Time runs to the right." : "Events are in causal order, because not all of them have a time.", "Click a bar to see its events.",
+    last < moment.last && `The run has too many changes of leader to draw, so this is only its first ${((100 * last) / moment.last).toPrecision(2)}%.`,
     groups > MAX_GROUPS && `The first ${MAX_GROUPS} of ${number(groups)} groups are shown.`, rows.length < all.length && `${plural(all.length - rows.length, "more leader")} did not fit.`];
   return el("figure", { class: "leading", "data-tab": "Leaders" }, el("figcaption", {}, "Who led when", el("span", {}, notes.filter(Boolean).join(" "))),
     svg("svg", { class: "operations leaders", width, height: height + 4 },
