@@ -11,7 +11,7 @@ import tracekit
 from tests.examples import recording
 from tests.parts.compare import in_parts
 from tracekit.analysis import analyze
-from tracekit.blame import causes_first
+from tracekit.blame import causes_first, in_causal_order
 from tracekit.execution import Options
 from tracekit.results import Result, Violation
 from tracekit.trace.parquet import read_parquet
@@ -61,6 +61,13 @@ class TestOrder:
         text = "".join(TERM_FALLS.format(f"n{k}", 1000 - 10 * k, 1001 - 10 * k) for k in range(30))
         result = analyze(recording(text), check="raft.term-monotonic")["raft.term-monotonic"]
         assert (result.violations[0].culprit, result.violations_total, len(result.violations)) == ("n29:1", 30, 20)
+
+    def test_a_followed_run_prints_the_cause_first(self) -> None:
+        violations = analyze(sample("raft-two-leaders")).violations
+        assert (violations[0].check, in_causal_order(violations)[0].check) == (
+            "raft.election-safety",
+            "raft.one-vote-per-term",
+        )
 
     def test_stronger_levels_follow_from_the_weakest(self) -> None:
         (weakest, cause), *others = order(analyze(sample("txn-store-read-uncommitted")))

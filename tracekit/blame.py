@@ -16,7 +16,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import as_sentence
 from tracekit.consistency import ladder
 from tracekit.execution import Execution
-from tracekit.results import CheckResult, Violation
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.rules.witness import clock_at
 
 GUARANTEES = (
@@ -58,7 +58,16 @@ def assign_blame(results: Sequence[CheckResult], execution: Execution, declared:
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
     """Sorts checks for presentation: the violated ones in causal order, and then the others as they are."""
-    return sorted(checks, key=lambda check: (not check.violations, check.position if check.violations else 0))
+    return sorted(checks, key=lambda check: (0, check.position) if check.verdict is Verdict.VIOLATED else (1, 0))
+
+
+def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
+    """Sorts the violations that a followed run has shown at once, as far as their witnesses order their checks."""
+    by_check: dict[str, list[Violation]] = {}
+    for violation in violations:
+        by_check.setdefault(violation.check, []).append(violation)
+    results = [CheckResult(violations=tuple(some), check=name) for name, some in by_check.items()]
+    return [violation for result in _with_causes(results, _Witnesses()) for violation in result.violations]
 
 
 class _Witnesses:

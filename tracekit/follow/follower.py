@@ -13,6 +13,7 @@ from typing import NamedTuple, Protocol
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
+from tracekit.blame import in_causal_order
 from tracekit.follow.checker import Checker
 from tracekit.follow.inputs import Arrival, Input
 from tracekit.follow.logs import Log
@@ -188,7 +189,7 @@ class Follower:
 
     def _print(self, violations: Iterable[Violation]) -> None:
         printed = self.checker.progress.printed
-        for violation in violations:
+        for violation in in_causal_order(violations):
             if (id := id_of(violation)) not in printed:
                 self.display.violation(violation, id)
                 printed[id] = violation.check

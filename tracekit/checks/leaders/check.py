@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by, unique
-from tracekit.base.words import count, duration
+from tracekit.base.words import count, duration, listed
 from tracekit.checks.leaders.elections import REASONS, failed_candidacies
 from tracekit.checks.leaders.reigns import ENDINGS, clock_of, reigns_of, times_of, vacancies_of
 from tracekit.checks.leaders.roles import Roles, has_leaders, roles_of
@@ -138,7 +138,9 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
         for group in groups
         for entry in group.leaders()
     ]
-    return f"led by {', then '.join(reigns)}"
+    terms = [term for group in groups for term in group.reigns.term.tolist() if term >= 0]
+    are_rivals = len(groups) == 1 and len(set(terms)) < len(terms)
+    return f"led by {listed(reigns) if are_rivals else ', then '.join(reigns)}"
 
 
 def _describe_vacancies(lengths: Int64, certain: bool) -> str:
