@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from tracekit.queries import sql
     from tracekit.report.notebook import show
     from tracekit.results import CheckResult, Result, Verdict, Violation
+    from tracekit.shrinking import shrink
     from tracekit.testing import assert_holds, assert_linearizable
     from tracekit.trace.parquet import write_parquet
     from tracekit.trace.recorder import Recorder
@@ -41,6 +42,7 @@ _HOMES = {
     "Options": "tracekit.execution",
     "read_trace": "tracekit.inputs.reading",
     "read_traces": "tracekit.inputs.reading",
+    "shrink": "tracekit.shrinking",
     "sql": "tracekit.queries",
     "show": "tracekit.report.notebook",
     "CheckResult": "tracekit.results",
@@ -58,7 +60,7 @@ _MODULES = {"cuts": "tracekit.order.cuts", "predicates": "tracekit.order.predica
 __all__ = [
     "CheckFailed", "CheckResult", "Execution", "Operation", "Options", "Recorder", "Result", "Run", "Trace",
     "TracekitError", "Verdict", "Violation", "analyze", "assert_holds", "assert_linearizable", "cuts", "predicates",
-    "read_trace", "read_traces", "show", "sql", "write_parquet",
+    "read_trace", "read_traces", "show", "shrink", "sql", "write_parquet",
 ]  # fmt: skip
 
 

@@ -23,7 +23,7 @@ from tracekit.rules.gaps import Gaps
 from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
-from tracekit.trace.run import Run
+from tracekit.trace.run import EXCERPT, Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
@@ -226,7 +226,8 @@ def title(trace: Trace) -> str:
     if run.network:
         parts.append(f"{run.network} network")
     subject = run.protocol or run.system
-    return (f"{subject}: " if subject else "") + ", ".join(parts)
+    whole = (f"{subject}: " if subject else "") + ", ".join(parts)
+    return f"excerpt, {whole}" if EXCERPT in run.other else whole
 
 
 def _rests_on(execution: Execution, results: Sequence[CheckResult]) -> tuple[str, ...]:
@@ -242,6 +243,9 @@ def frozen(assumptions: Sequence[str]) -> tuple[str, ...]:
 
 def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
     trace = execution.trace
+    if execution.excerpt is not None:
+        yield execution.excerpt.statement
+        return
     if trace.outline is None and ("vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())):
         yield Statement(Assumed.ORDER, execution.happens_before.words)
     gaps = execution.derive(Gaps)

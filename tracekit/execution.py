@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import gc
 import weakref
-from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -21,6 +23,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.results import CheckResult, Edge, WitnessEvent
 from tracekit.trace.assemble import describe as describe_column
 from tracekit.trace.assemble import fits
+from tracekit.trace.excerpt import Mark, mark_of
 from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import describe, domain_fields
@@ -69,6 +72,13 @@ class Options:
     listed: int = 20
 
 
+def _with_options_of(excerpt: Mark, options: Options) -> Options:
+    stored = {name: getattr(excerpt, name) for name in ("skew_ns", "never", "inevitable", "causality")}
+    return replace(
+        options, **{name: stored[name] for name in stored if getattr(options, name) == getattr(Options, name)}
+    )
+
+
 STEPS_PER_SECOND = 10_000_000
 """The steps that count as one second, which is about what compiled code takes."""
 
@@ -88,6 +98,10 @@ class Budget:
     steps: int = 0
     interrupted: bool = False
 
+    def __post_init__(self) -> None:
+        if (counted := _COUNTED.get()) is not None:
+            counted.append(self)
+
     def take(self, steps: int) -> None:
         """Charges work that was done. A line of Python costs about a hundred steps."""
         self.steps += steps
@@ -103,6 +117,20 @@ class Budget:
         if self.interrupted:
             return Statement(Why.INTERRUPTED, "interrupted")
         return Statement(Why.BUDGET, f"{self.seconds:g} s budget spent")
+
+
+_COUNTED: ContextVar[list[Budget] | None] = ContextVar("counted budgets", default=None)
+
+
+@contextmanager
+def counting_budgets() -> Iterator[list[Budget]]:
+    """Collects the budgets of all searches that start within the block, so that a caller can charge for their steps."""
+    budgets: list[Budget] = []
+    token = _COUNTED.set(budgets)
+    try:
+        yield budgets
+    finally:
+        _COUNTED.reset(token)
 
 
 class Interrupted(KeyboardInterrupt):
@@ -125,10 +153,14 @@ class Execution:
     ----------
     spellings: by the name of a call in `trace`, such as ``incr``, how the recording spells it, such as ``INCR``.
     deferred: in a part of a larger run, the rows at which another part judges what cannot be decided here.
+    excerpt: the mark, if the trace is an excerpt. The options that the caller has not set then come from it.
     """
 
     def __init__(self, trace: Trace, options: Options | None = None) -> None:
         self.options = options or Options()
+        self.excerpt = mark_of(trace)
+        if self.excerpt is not None:
+            trace, self.options = self.excerpt.applied(trace), _with_options_of(self.excerpt, self.options)
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
         recorded = trace

@@ -42,6 +42,8 @@ class Request:
     def of(cls, patterns: Sequence[str], expect: str | None, everything: bool, execution: Execution) -> Request:
         """Resolves the names. Raises TracekitError TK301 for an unknown check or consistency model."""
         monitors = monitor_checks(execution.options)
+        if execution.excerpt and execution.excerpt.check in (*check_names(), *monitors):
+            patterns = (*patterns, execution.excerpt.check)
         selected = {pattern: frozenset(select_checks(pattern, monitors)) for pattern in patterns}
         model = execution.workload.promises if execution.workload and not (patterns or expect) else expect
         return cls(

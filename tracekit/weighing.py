@@ -1,12 +1,13 @@
 """Weighs each verdict against what was guessed and what was not understood. No other code does that.
 
 A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping has an open
-question about it, or if it is a pass and a line that was not understood could be an event that the check reads.
+question about it, or if it is a pass and a line that was not understood could be an event that the check reads. An
+excerpt has no verdict but the violation that it was made for.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.base.immutable import immutable
@@ -15,6 +16,7 @@ from tracekit.base.words import count, shorten
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.rules.gaps import Gaps
+from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.near_misses import misspellings
@@ -70,7 +72,28 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     weighed = {result.check: result for result in results}
     for doubt in doubts:
         weighed[doubt.result.check] = _withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    if execution.excerpt is not None:
+        return _as_excerpt(weighed, execution.excerpt)
     return _suggest_complete(list(weighed.values()), execution, judge)
+
+
+def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckResult]:
+    """Keeps only the violation that an excerpt was made for. Removing events may have caused or hidden any other."""
+    own = results.get(mark.check, CheckResult(check=mark.check))
+    shown = [one for one in own.violations if (one.anomaly, one.culprit or "") == (mark.anomaly, mark.event)]
+    why = Statement(Why.EVENTS_MISSING, f"this is an excerpt, which can show only one violation of {mark.check}")
+    steps = (*mark.needs, "analyze the original run")
+
+    def undecided(result: CheckResult) -> CheckResult:
+        return CheckResult(check=result.check, required=result.required, reasons=(why,), tried=steps)
+
+    if shown:  # Its damage, and what else would explain it, depend on events that were left out.
+        violation = replace(shown[0], damage="", unless="")
+        own = replace(own, violations=(violation,), violations_total=1, reasons=(), suspected=(), facts={}, remark="")
+    else:
+        own = replace(undecided(own), reasons=(why.reworded(f"{why}, and it does not appear with these settings"),))
+    others = [undecided(result) for name, result in results.items() if name != mark.check and result.required]
+    return [replace(own, required=True, broken_assumptions=()), *others]
 
 
 def _suggest_complete(results: list[CheckResult], execution: Execution, judge: Judge) -> list[CheckResult]:

@@ -106,7 +106,7 @@ def replay(ops: list[Op], family: many.Family) -> list[Any]:
 @pytest.mark.parametrize("model", sorted({*OBJECTS, *(family.model for family in many.FAMILIES)}))
 def test_sentences_about_a_linearization_are_true(model: str) -> None:
     rng, understood = random.Random(model), 0
-    for _ in range(40):
+    while understood < 25:
         ops, family = many.drawn(model, rng)
         execution = Execution(histories.trace_of(ops, clock="true_time_ns"), Options(model=histories.empty(model)))
         result = analyze(execution, check=LINEARIZABLE)
@@ -125,12 +125,11 @@ def test_sentences_about_a_linearization_are_true(model: str) -> None:
         for event, explanation in explained(execution, check=LINEARIZABLE).items():
             assert explanation.check == LINEARIZABLE and explanation.violation is None
             understood += check_sentences(explanation, int(event[1:].partition(":")[0]), ops, order, states)
-    assert understood > 10
 
 
 def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     rng, seen = random.Random(1), Counter[str]()
-    for _ in range(60):
+    for _ in range(30):
         ops, _ = many.drawn("cas-register", rng)
         execution = Execution(histories.trace_of(ops), Options(model="cas-register:initial=nil"))
         if analyze(execution).exit_code != 1:

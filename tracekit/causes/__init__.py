@@ -10,6 +10,7 @@ This runs after the checks, and only if there is a violation. It never changes a
     story.py          puts these sightings in order, and words the cause
     disturbances.py   the faults, restarts and elections in between
     common.py         what many violations share
+    stored.py         a cause as an excerpt keeps it
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from tracekit.causes.log_files import LogFiles
+from tracekit.causes.stored import with_stored_cause
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Violation, WitnessEvent
 from tracekit.trace.trace import Trace
@@ -28,7 +30,9 @@ FAMILIES = ("consistency.", "session.")
 
 def explain(checks: Sequence[CheckResult], execution: Execution) -> tuple[CheckResult, ...]:
     """Adds causes and the original log lines to the violations of one run's checks."""
-    if any(check.violations and check.check.startswith(FAMILIES) for check in checks):
+    if execution.excerpt is not None:
+        checks = with_stored_cause(checks, execution.excerpt)
+    elif any(check.violations and check.check.startswith(FAMILIES) for check in checks):
         from tracekit.causes.search import with_causes  # Other violations do not pay for these imports.
 
         checks = with_causes(checks, [check for check in checks if check.check.startswith(FAMILIES)], execution)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, cast
 
 import numpy as np
 import pyarrow as pa
@@ -14,10 +14,13 @@ import pyarrow.csv
 
 from tracekit.exports.export import Export
 from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
-from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.output import write_whole
 from tracekit.trace.parquet import to_table
+from tracekit.trace.run import EXCERPT
+from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_METADATA, SkipKind, Trace, metadata_of
+from tracekit.vocabulary import domain_fields
 
 LISTS = pa.list_(pa.string())
 
@@ -47,7 +50,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         writer.close()
 
     write_whole(path, table)
-    declared = ["what the run declares"] if trace.run.to_json() != "{}" else []
+    declared = ["what the run declares"] if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other else []
     aside = [f"what was set aside ({trace.set_aside.count:,})"] if trace.set_aside.count and not doubts else []
     return tuple(f"{what}: CSV has no place for it" for what in (*declared, *aside))
 
@@ -56,6 +59,8 @@ def _doubts(trace: Trace) -> str:
     """Returns the metadata without which the file could pass although its source cannot. It is usually empty."""
     suspicious = tuple(account for account in trace.accounts if any(shape.fields for shape in account.shapes))
     metadata = {name: json.loads(text) for name, text in metadata_of(replace(trace, accounts=suspicious)).items()}
+    if EXCERPT in trace.run.other:
+        return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
     questions = {name: value for name, value in metadata["tracekit.run"].items() if name in ("unsure", "unread")}
     if not (suspicious or questions or trace.set_aside.count_of(SkipKind.UNREADABLE)):
         return ""
@@ -66,6 +71,10 @@ def _doubts(trace: Trace) -> str:
 def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
     if name == "vclock" and isinstance(column, ListColumn):
         return clock_texts(column, trace)
+    field = domain_fields().get(name)
+    if isinstance(column, ListColumn) and isinstance(column.items, Column) and field and field.type is Type.TEXTS:
+        strings = column.items.to_arrow().cast(pa.string())  # The reader goes by the field's type.
+        column = ListColumn(column.offsets, cast(Column, from_arrow(strings)), column.valid)
     return json_texts(column) if isinstance(column, ListColumn) else None
 
 

@@ -59,7 +59,11 @@ def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
         return "json" if name == "value" and _is_json(column) else describe(column)
     if isinstance(column.items, Column):
         return describe(column)
-    return {member: str(_type(member, items)) for member, items in column.items.items()}
+    # The values of micro-operations are always written as JSON, even if all are integers or some are null.
+    return {
+        member: "json" if member == "value" and items.texts is not None else describe(items)
+        for member, items in column.items.items()
+    }
 
 
 def _is_json(column: Column) -> bool:

@@ -98,6 +98,9 @@ def _anomalies(versions: Versions, reads: Reads, level: Level) -> dict[str, Anom
     """The anomalies that are wrong in every order and that the level forbids."""
     by_name = dict(versions.anomalies)
     forbidden = [name for name in explanation.SENTENCES if f"isolation.{level.name}" in ruled_out(name)]
+    if (excerpt := versions.txns.execution.excerpt) and excerpt.anomaly not in UNWRITTEN:
+        # Most writers were left out. Reads of their values must not keep the search for a cycle from running.
+        forbidden = [name for name in forbidden if name not in UNWRITTEN]
     if "non-repeatable-read" in forbidden:
         by_name |= non_repeatable_reads(versions, reads)
     if "lost-update" in forbidden:

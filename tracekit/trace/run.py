@@ -14,6 +14,8 @@ from tracekit.errors import TracekitError
 
 SAMPLED = "sampled"
 """A key of `Run.other`. Its value says what shows that only some of the operations were recorded."""
+EXCERPT = "tracekit.excerpt"
+"""A key of `Run.other`. It marks the output of ``tracekit shrink``; see `tracekit.trace.excerpt`."""
 
 
 @rejects_old_order(byzantine=type(None), claims=str, undecidable=Mapping)

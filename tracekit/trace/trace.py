@@ -22,7 +22,7 @@ from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
-from tracekit.trace.run import Run
+from tracekit.trace.run import EXCERPT, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 
 if TYPE_CHECKING:
@@ -273,8 +273,8 @@ class Trace:
 
     @property
     def run_seq(self) -> NDArray[np.int64]:
-        """The numbers in the events' names. They differ from `seq` only in a part."""
-        column = None if self.outline is None else self.get(RUN_SEQ)
+        """The numbers in the events' names. They differ from `seq` only in a part or an excerpt."""
+        column = self.get(RUN_SEQ) if self.outline or EXCERPT in self.run.other else None
         return self.seq if column is None else column.values
 
     def get(self, name: str) -> Column | None:

@@ -95,9 +95,9 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     if isinstance(notes := columns.pop(CSV_METADATA, None), Column):
         _read_metadata(notes, lines, metadata)
     _skip_values(problems, lines, rejects)
-    processes: list[str] = []
+    processes = metadata.processes
     if isinstance(clocks, Clocks):
-        processes = clocks.components([], columns["process"])
+        processes = clocks.components(processes, columns["process"])
         column = clocks.column(processes, str(path))
         columns |= {"vclock": column} if processes else {}
         _skip_values(problems, lines, rejects)
