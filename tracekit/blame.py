@@ -29,6 +29,8 @@ GUARANTEES = (
 """What protocols achieve by their other rules, from the most direct. At one event, the rule comes before these."""
 AT_THE_END = ("atomic-commit.termination", "consistency.eventual", "dht.replication", "predicate.inevitable")
 """These are broken by how the run ends, however early their witnesses are."""
+OMISSIONS = ("channel-not-recorded", "never-recorded", "never-delivered", "message-not-in-time")
+"""The same for anomalies of other checks: their witnesses show only what should have been followed by something."""
 UNDATED = ("dht.ring",)
 """The end of a run shows that these were broken, but not when. The family's other rules rest on them."""
 OF_THE_RECORDING = ("clock", "channel")
@@ -101,7 +103,9 @@ class _Recording(_Witnesses):
         violations = result.violations[:MAX_SORTED]
         if len(violations) < 2 or (rows := self._rows(violation.culprit for violation in violations)).min() < 0:
             return result
-        order = _in_order(self._precedes(rows[:, None], rows), clock_at(self.trace, rows).tolist())
+        late = np.array([violation.anomaly in OMISSIONS for violation in violations])
+        keys = list(zip(late.tolist(), clock_at(self.trace, rows).tolist(), strict=True))
+        order = _in_order(self._precedes(rows[:, None], rows) & ~late[:, None], keys)
         return replace(result, violations=(*(violations[k] for k in order), *result.violations[MAX_SORTED:]))
 
     def times(self, results: Sequence[CheckResult]) -> list[int]:
@@ -161,12 +165,11 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
     implies = np.array([[_implies(weaker, stronger) for stronger in results] for weaker in results], np.bool_)
     explains = implies | (leads & [[_can_explain(a, b) for b in results] for a in results] & ~implies.T)
     times = order.times(results)
-    names = [result.check for result in results]
-    keys = [(n not in UNDATED, n in AT_THE_END, time, _rank(n)) for n, time in zip(names, times, strict=True)]
+    keys = [(r.check not in UNDATED, _is_at_end(r), t, _rank(r.check)) for r, t in zip(results, times, strict=True)]
     ranked = _in_order(explains & ~explains.T, keys)
     ordered = []
     for count, k in enumerate(ranked):
-        cause = next((names[earlier] for earlier in ranked[:count] if explains[earlier, k]), None)
+        cause = next((results[earlier].check for earlier in ranked[:count] if explains[earlier, k]), None)
         ordered.append(replace(results[k], consequence_of=cause))
     return ordered
 
@@ -186,7 +189,11 @@ def _can_explain(cause: CheckResult, effect: CheckResult) -> bool:
     families = _family(cause.check), _family(effect.check)
     if "clock" in families:
         return families[0] == families[1]
-    return cause.check not in AT_THE_END and not _is_of_clients(cause.check)
+    return not _is_at_end(cause) and not _is_of_clients(cause.check)
+
+
+def _is_at_end(result: CheckResult) -> bool:
+    return result.check in AT_THE_END or result.violations[0].anomaly in OMISSIONS
 
 
 def _family(name: str) -> str:

@@ -90,7 +90,7 @@ EXPECTED = {
 def test_the_rule_that_a_mutant_breaks_is_the_first_one_told(name: str, mutant: str) -> None:
     trace = BOTH[name].simulate(Simulation(4, 0, mutant=mutant), None)
     found = next(c for c in analyze(trace).required if c.check == f"snapshot.{name}")
-    assert next(v.anomaly for v in found.violations if v.anomaly != "inconsistent-cut") in EXPECTED[name, mutant]
+    assert found.violations[0].anomaly in EXPECTED[name, mutant]
 
 
 @pytest.mark.parametrize("name", BOTH)
