@@ -198,7 +198,7 @@ export class Report {
   #resize() {
     const { viewport, article, picture } = /** @type {any} */ (this);
     const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
-    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 125 : 0.55 * innerHeight;
+    const room = matchMedia("(min-width: 900px)").matches ? article.clientHeight - others - 140 : 0.55 * innerHeight;
     const least = Math.min(400, 150 + 32 * this.run.shown.length);
     viewport.root.style.height = `${Math.min(Math.max(least, room), viewport.maxHeight)}px`;
   }
