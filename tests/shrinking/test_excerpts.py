@@ -106,6 +106,22 @@ def test_a_monitor_must_be_given_again() -> None:
         tracekit.shrink(shop(), monitors=no_master, anonymize=True)
 
 
+def test_a_model_of_the_users_must_be_given_again(stale: str, capsys: pytest.CaptureFixture[str]) -> None:
+    Path("cell.py").write_text(
+        "from tracekit.history.models import Refused\n"
+        "class Cell:\n"
+        "    keyed = True\n"
+        "    def init(self): return None\n"
+        "    def step(self, state, f, argument, answer):\n"
+        "        return argument if f == 'write' else state if answer == state else Refused('another value')\n"
+    )
+    code, text = run(capsys, "shrink", stale, "--model", "cell.py:Cell", "-o", "small.jsonl")
+    assert code == 0 and "next: tracekit analyze small.jsonl --model cell.py:Cell" in text
+    assert run(capsys, "analyze", "small.jsonl", "--model", "cell.py:Cell")[0] == 1
+    assert "it needs --model cell.py:Cell" in run(capsys, "analyze", "small.jsonl")[1]
+    assert "ALLOWED" in run(capsys, "show", stale, "--model", "cell.py:Cell", "--why", "a:3")[1]
+
+
 @pytest.mark.parametrize("ending", ["jsonl", "parquet", "csv"])
 def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) -> None:
     declared = Run(
@@ -194,6 +210,14 @@ def test_the_command_writes_nothing_that_it_should_not(stale: str, capsys: pytes
     with pytest.raises(TracekitError, match="TK305"):
         tracekit.shrink(stale).write(stale)
     assert Path(stale).read_bytes() == before and len(list(Path().iterdir())) == 2
+
+
+def test_the_excerpts_in_a_folder_are_separate_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    for name in ("raft-two-leaders", "history-stale-read", "history-unwritten-value", "lock-held-by-two"):
+        tracekit.shrink(name).write(tmp_path / f"{name}.jsonl")
+    text = run(capsys, "analyze", tmp_path, "--format", "jsonl")[1]
+    assert text.count('"schema"') == text.count("this is an excerpt of") == 4 and '"verdict": "unknown"' not in text
+    assert run(capsys, "show", tmp_path / "history-stale-read.jsonl", "--why", "c1:0")[0] == 3
 
 
 def test_transactions_survive_json_lines(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

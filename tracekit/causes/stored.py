@@ -27,7 +27,7 @@ def with_stored_cause(checks: Sequence[CheckResult], mark: Mark) -> list[CheckRe
     """Gives the excerpt's violation the cause that the original showed. A damaged one is left out."""
     try:
         cause = _from_stored(mark.cause or {})
-    except (KeyError, TypeError, ValueError):
+    except (KeyError, TypeError, ValueError, OverflowError):
         return list(checks)
     if all(step.event != mark.event for step in cause.events):
         return list(checks)

@@ -22,6 +22,7 @@ from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.settings import Settings
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.output import same_file
+from tracekit.trace.run import EXCERPT
 from tracekit.trace.trace import Trace
 
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
@@ -153,7 +154,7 @@ def unjoined_logs(runs: Origins, config: Config) -> list[str]:
     processes = {
         files[0]: trace.processes[0]
         for trace, files in runs.items()
-        if len(trace.processes) == 1 and config.settings(files[0]).join is None
+        if len(trace.processes) == 1 and EXCERPT not in trace.run.other and config.settings(files[0]).join is None
     }
     return list(processes) if len(set(processes.values())) == len(processes) > 1 else []
 
@@ -187,6 +188,9 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
     """The logs of each run."""
     if join is False or len(logs) < 2:
         return [{log: files} for log, files in logs.items()]
+    if not join and (excerpts := {log: files for log, files in logs.items() if EXCERPT in log.run.other}):
+        others = {log: files for log, files in logs.items() if log not in excerpts}
+        return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
     from tracekit.formats.tracing.span_files import merge_traced
     from tracekit.inputs.grouping import group_into_runs, split_by_folder
 
@@ -215,7 +219,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
     guesses: list[tuple[str, ...]] = [(guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs]
     by_folder = defaultdict(list)
     for number, logs in enumerate(runs):
-        if len(logs) == 1 and len(files := _files_of(logs)) == 1:
+        if len(logs) == 1 and len(files := _files_of(logs)) == 1 and EXCERPT not in next(iter(logs)).run.other:
             by_folder[Path(files[0]).absolute().parent].append(number)
     everywhere = [number for numbers in by_folder.values() for number in numbers]
     for numbers in (everywhere, *by_folder.values()):

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
@@ -79,17 +80,38 @@ class _Explainer:
         def left() -> list[int]:
             return [operation for operation in operations if operation not in explained]
 
-        if left() and not self.phrases.transactions and self._holds(ladder.LINEARIZABLE):
-            explained |= self._by_linearization(left())
-        of_transactions = self.phrases.transactions or not self.checks.keys().isdisjoint(LEVELS)
-        for name in LEVELS if of_transactions else RULES:
-            if left() and (check := self._holds(name)) is not None and check.implied_by is None:
-                explained |= self._by_certificate(check, left())
-        linearizable = self.checks.get(ladder.LINEARIZABLE)
-        if left() and not self.phrases.transactions and linearizable is not None and not linearizable:
-            explained |= self._by_linearization(left())
+        if self.execution.excerpt is not None:
+            why = "This is an excerpt, so it cannot show that a response is allowed. Ask about the original run."
+            return explained | {one: Explanation(self._subject(one), "", (why,)) for one in left()}
+        for attempt in self._attempts():
+            explained |= attempt(left()) if left() else ()
         explained |= {one: Explanation(self._subject(one), "", tuple(self._why_none(one))) for one in left()}
         return {operation: self._with_context(operation, one) for operation, one in explained.items()}
+
+    def _attempts(self) -> list[Callable[[list[int]], Iterable[tuple[int, Explanation]]]]:
+        """The ways to explain operations, from the strongest.
+
+        A session guarantee says so little about a read that a linearization of its key alone explains it better.
+        """
+
+        def by_model(name: str, operations: list[int]) -> Iterable[tuple[int, Explanation]]:
+            check = self._holds(name)
+            if check is None or check.implied_by is not None:
+                return ()
+            if name == ladder.LINEARIZABLE:
+                return self._by_linearization(operations)
+            return self._by_certificate(check, operations)
+
+        def by_own_key(operations: list[int]) -> Iterable[tuple[int, Explanation]]:
+            check = self.checks.get(ladder.LINEARIZABLE)
+            return () if check is None or check.verdict is Verdict.HOLDS else self._by_linearization(operations)
+
+        levels = [partial(by_model, name) for name in LEVELS]
+        if self.phrases.transactions:
+            return [*levels]
+        models = [partial(by_model, name) for name in (ladder.LINEARIZABLE, *RULES) if name.startswith("consistency.")]
+        guarantees = [partial(by_model, name) for name in RULES if name.startswith("session.")]
+        return [*models, *(() if self.checks.keys().isdisjoint(LEVELS) else levels), by_own_key, *guarantees]
 
     def _holds(self, name: str) -> CheckResult | None:
         """The result of a model if it holds. A thorough search runs those that were skipped or only implied."""
@@ -119,7 +141,9 @@ class _Explainer:
 
     def _unlisted_violation(self, operation: int) -> Violation | None:
         """A result lists one violation for each key. Without the key's other reads, a later one comes first."""
-        if all(check.check != ladder.LINEARIZABLE or check.implied_by for check in self.violated):
+        if self.execution.excerpt or all(
+            check.check != ladder.LINEARIZABLE or check.implied_by for check in self.violated
+        ):
             return None
         subhistories = self.execution.derive(timed_subhistories)
         if subhistories is None or subhistories.history.execution is not self.execution:

@@ -75,6 +75,8 @@ class Phrases:
         history, row = self.history, self.history.row(operation)
         text = (remark or "runs a transaction") if self.transactions else history.does(operation)
         outcome = history.operations.outcome[operation]
+        if outcome == Outcome.FAIL and self.noun(operation) == "cas" and not history.choice_or_default.fail_asserts:
+            text = f"calls cas {history.given(operation)} on {history.object_name(operation)}"
         text += "" if outcome == Outcome.OK else " (failed)" if outcome == Outcome.FAIL else " (outcome unknown)"
         text += f"; {remark}" if remark and not self.transactions else ""
         trace = history.execution.trace

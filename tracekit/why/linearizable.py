@@ -68,8 +68,9 @@ class _Story:
         yield self._where(before, after, sees=source is not None and self.actions.calls is None)
         if source is not None:
             yield from self._about_source(source)
-        yield from self._concurrent(before, "before")
-        yield from self._concurrent(after, "after")
+        if source is None or self.actions.calls is not None:  # A register forgets what came before its last update.
+            yield from self._reordered([at for at in before if at != source], self.operation, self.this, "before")
+        yield from self._reordered(after, self.operation, self.this, "after")
         yield from self._readers(after)
 
     def steps(self) -> tuple[WitnessEvent, ...]:
@@ -159,11 +160,6 @@ class _Story:
         seem_earlier = [at for at in between if a.start[at] < a.start[source] or a.end[at] < a.end[source]]
         for side, positions in (("before", seem_later), ("after", seem_earlier)):
             yield from self._reordered(positions, operation, that, side)
-
-    def _concurrent(self, positions: list[int], side: str) -> Iterator[str]:
-        """The updates on one side that real time alone would not put there."""
-        source = self._source(positions) if side == "before" else None
-        yield from self._reordered([at for at in positions if at != source], self.operation, self.this, side)
 
     def _reordered(self, positions: list[int], anchor: int, anchor_name: str, side: str) -> Iterator[str]:
         """Says why some updates may lie on one side of an operation, unless real time forces them to."""
