@@ -67,6 +67,7 @@ outside happens-before and vector clocks. `crash` and `restart` stand at their p
 | `clocks` | process to clock domain, or a skew bound; undeclared: one shared clock, stated as assumed |
 | `coverage` | process to `{{"start": bool, "end": bool}}`: whether its first and last events were recorded; \
 `"all": true` adds that it left out no kind of event |
+| `tracekit.excerpt` | the mark that [`tracekit shrink`](../shrink.md) writes: the violation, and the options it needs |
 | `repeats` | `"keep"` if equal lines are separate events, `"drop"` if they are one line shipped twice; \
 `convert` writes `"unknown"` if that is open |
 | `channels` | `{{"reliable": bool, "fifo": bool, "duplicates": bool}}` where declared |
