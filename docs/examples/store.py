@@ -13,7 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-DELAY_S = {"replica-1": 0.0, "replica-2": 0.04}
+DELAY_S = {"replica-1": 0.0, "replica-2": 0.2}
 
 
 def logger(folder: Path, name: str, fields: str = "%(name)s") -> logging.Logger:

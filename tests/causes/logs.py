@@ -12,11 +12,23 @@ KEY = "cart:1"
 
 
 def call(at, method, value, request, **more):
-    return at, "api", "worker-1", method, {"key": KEY, "value": value, **more, "status": 200, "took": "2ms", "req": request}
+    return (
+        at,
+        "api",
+        "worker-1",
+        method,
+        {"key": KEY, "value": value, **more, "status": 200, "took": "2ms", "req": request},
+    )
 
 
 def send(at, value, to, message):
-    return at, "primary", "primary", "replicate", {"key": KEY, "value": value, "to": to, "msg": message, "req": f"r{value}"}
+    return (
+        at,
+        "primary",
+        "primary",
+        "replicate",
+        {"key": KEY, "value": value, "to": to, "msg": message, "req": f"r{value}"},
+    )
 
 
 def at_replica(at, verb, value, message, replica="replica-2"):
@@ -31,6 +43,7 @@ COMMON = [
     at_replica(204, "applied", 8, 3, "replica-1"),
     call(302, "GET", 7, "r2", node="replica-2"),
     call(402, "GET", 8, "r3", node="replica-1"),
+    (52, "api", "worker-2", "GET", {**call(0, "", None, "r4", node="replica-1")[-1], "key": "cart:10"}),
 ]  # fmt: skip
 FIRST = at_replica(105, "applied", 7, 2)
 SERVED = 301, "replica-2", "replica-2", "served", {"key": KEY, "value": 7, "req": "r2"}
@@ -57,14 +70,18 @@ def _sentence(verb, fields):
     return f"Sending {what} to {fields['to']}" if verb == "replicate" else f"{verb.capitalize()} {what}"
 
 
+def _structured(time, who, verb, fields):
+    return {"time": f"{time.isoformat()}Z", "client" if who.startswith("worker") else "host": who, "op": verb, **fields}
+
+
 STYLES = {
     "logging": lambda time, who, verb, fields: f"{_stamp(time).replace('.', ',')} INFO [{who}] {verb} {_pairs(fields)}",
     "dashes": lambda time, who, verb, fields: f"{_stamp(time)} - {who} - INFO - {verb} {_pairs(fields)}",
-    "logfmt": lambda time, who, verb, fields: f"ts={time.isoformat()}Z level=info host={who} event={verb} {_pairs(fields)}",
-    "json": lambda time, who, verb, fields: json.dumps({"time": f"{time.isoformat()}Z", "host": who, "event": verb, **fields}),
+    "logfmt": lambda *line: _pairs(_structured(*line)),
+    "json": lambda *line: json.dumps(_structured(*line)),
     "time of day": lambda time, who, verb, fields: f"{_stamp(time)[11:]} [{who}] {verb} {_pairs(fields)}",
     "prose": lambda time, who, verb, fields: f"{_stamp(time)} INFO {who}: {_sentence(verb, fields)}",
-}  # fmt: skip
+}
 
 
 def write(folder, story, style="logging", *, client_style=None, merged=False, without=("req",), ahead_ms=0):

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.causes.mentions import MAX_LENGTH
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
 from tracekit.results import Violation
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace
+
+MAX_WRITES = 10
+"""How many of a witness's last writes may be the missed one."""
 
 
 @immutable
@@ -87,7 +92,9 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]]
     writes = [one for one in earlier if history.is_write[one]]
     writes += [write for one in earlier if (write := history.source(one)) is not None]
-    missed = next((call for call in map(history.call, writes) if not _reflects(read, call)), None)
+    lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not _reflects(read, call)]
+    words = re.findall(r"[^\s,.:]+", violation.summary)
+    missed = next((call for call in lacking if call.text in words), lacking[0] if lacking else None)
     source = history.source(witness[-1])
     return Miss(read, missed, None if source is None else history.call(source))
 
@@ -122,15 +129,19 @@ class _History:
         returned = self.operations.returned
         if not self.is_read[read] or returned is None or returned.at(read) is None:
             return None
-        writes = self._writes_of(read, returned.values[read])
+        writes = self._writes_of(read, _parse(returned.at(read)))
         return int(writes[0]) if len(writes) == 1 else None
 
-    def _writes_of(self, operation: int, value: Any) -> Any:
-        """The writes of a value, given as its code, to the key of an operation."""
+    def _writes_of(self, operation: int, value: Any) -> Int64:
+        """The calls that write a value to the key of an operation, also as the new value of a cas."""
         key, invoked = self.operations.keys[0], self.operations.invoked
         if invoked is None:
             return np.empty(0, np.int64)
-        return np.flatnonzero(self.is_write & (key == key[operation]) & invoked.present & (invoked.values == value))
+        writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.present)
+        if invoked.texts is None:
+            return writes[invoked.values[writes] == value] if isinstance(value, int) else writes[:0]
+        text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
+        return writes[matching(invoked.texts.take(invoked.values[writes]), rf"^{text}$|,{text}\]$")]
 
     def call(self, number: int) -> Call:
         all_ = self.operations
@@ -144,22 +155,9 @@ class _History:
             rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
             is_alone = int((rivals & (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])).sum()) == 1
             value = value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
-            is_unique = value is not None and self._count_written(rivals, value) <= 1
+            is_unique = value is not None and len(self._writes_of(number, value)) <= 1
         start, end = time_at(self.trace, first), time_at(self.trace, last)
         return Call(str(f), None if key is None else str(key), value, first, last, start, end, is_unique, is_alone)
-
-    def _count_written(self, writes: Bool, value: Any) -> int:
-        """How many of some writes have this value, also as the new value of a cas."""
-        invoked = self.operations.invoked
-        if invoked is None:
-            return 0
-        codes = invoked.values[writes & invoked.present]
-        if invoked.texts is None:
-            return int((codes == value).sum())
-        import pyarrow.compute as pc
-
-        text, texts = json.dumps(value, ensure_ascii=False, separators=(",", ":")), invoked.texts.take(codes)
-        return int(pc.sum(pc.or_(pc.equal(texts, text), pc.ends_with(texts, f",{text}]"))).as_py() or 0)
 
 
 def _parse(value: Any) -> Any:

@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.words import duration
-from tracekit.causes.calls import clock_of
+from tracekit.causes.calls import Call, clock_of
+from tracekit.checks.leaders.check import leaders
+from tracekit.checks.leaders.roles import has_leaders
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, Episode, episodes
 from tracekit.trace.schema import Kind
 
-ELECTIONS = {"raft.become_leader": "raft.term", "paxos.lead": "paxos.ballot"}
-"""The events with which a server starts to lead, and the field that numbers its reign."""
 STATES = {"crash": "down", "kill": "down", "pause": "paused", "slow": "slow", "delay": "behind a slow link"}
 NOUNS = {"kill": "crash", "slow": "slowdown"}
 MAX_EVENTS = 100_000
@@ -26,7 +27,7 @@ class Disturbances:
     """The faults and elections of a run, on the clock of the calls or else in the recorder's order."""
 
     def __init__(self, execution: Execution) -> None:
-        self.trace = execution.trace
+        self.execution, self.trace = execution, execution.trace
         clock = clock_of(self.trace)
         self.is_timed = clock is not None
         self.clock = clock if clock is not None else self.trace.get("index")
@@ -50,8 +51,8 @@ class Disturbances:
         since, until = self.clock.values[[first, last]]
         faults = [one for one in self.episodes if affects(one, servers) and self.overlaps(one, since, until)]
         clauses = [(one.start, _clause(one)) for one in faults]
-        elections = self.trace.named(*ELECTIONS) & (self.clock.values >= since) & (self.clock.values <= until)
-        clauses += [(row, self._election(row)) for row in self._in_order(elections)[-1:]]
+        elected = [reign for reign in self.reigns if since <= reign["from, ns"] <= until]
+        clauses += [(self._row(one), f"{one['leader']} became the leader{self._term(one)}") for one in elected[-1:]]
         return list({clause: (row, clause) for row, clause in clauses}.values())[-MAX_NAMED:]
 
     def overlaps(self, episode: Episode, since: Int64, until: Int64) -> Bool:
@@ -69,11 +70,38 @@ class Disturbances:
         whose = f" of {episode.process}" if episode.process else ""
         return f"the {noun}{whose} at {when or self.trace.event(episode.start)}"
 
-    def _election(self, row: int) -> str:
-        fields = self.trace.fields(row)
-        field = ELECTIONS[fields["name"]]
-        reign = f" in {field.partition('.')[2]} {fields[field]}" if field in fields else ""
-        return f"{self.trace.processes[self.trace.process[row]]} became the leader{reign}"
+    @cached_property
+    def _leadership(self) -> Mapping[str, Any]:
+        return leaders(self.execution, self.execution.options).facts if has_leaders(self.execution) else {}
+
+    @cached_property
+    def reigns(self) -> list[dict[str, Any]]:
+        """Who led when, as `timing.leaders` lists it. With several groups it is unknown which one has the key."""
+        reigns = self._leadership.get("leaders", []) if self.is_timed else []
+        timed = [reign for reign in reigns if None not in (reign["from, ns"], reign["to, ns"])]
+        return timed if len({reign["group"] for reign in reigns}) == 1 else []
+
+    def deposed(self, server: str, read: Call) -> tuple[int, str] | None:
+        """If a server served a read as the leader after another had replaced it: that election, and a sentence."""
+        if read.start is None or read.end is None:
+            return None
+        begun = [reign for reign in self.reigns if reign["from, ns"] < read.start and reign["term"] is not None]
+        own = next((reign for reign in reversed(begun) if reign["leader"] == server), None)
+        if own is None or (own["to, ns"] < read.end and own["ended"] != "still leading"):
+            return None
+        new = next((reign for reign in begun if reign["term"] > own["term"]), None)
+        if new is None:
+            return None
+        replaced = f"{new['leader']} had been elected{self._term(new)}"
+        return self._row(new), f"{server} still acted as the leader{self._term(own)}, although {replaced}."
+
+    def _row(self, reign: Mapping[str, Any]) -> int:
+        row = self.trace.find(reign["from"])
+        assert row is not None, "a reign begins at an event"
+        return row
+
+    def _term(self, reign: Mapping[str, Any]) -> str:
+        return "" if reign["term"] is None else f" in {self._leadership['term is called']} {reign['term']}"
 
     def restart_between(self, first: int, last: int) -> int | None:
         """The last event between two of one process at which it restarted or lost its state."""
@@ -84,11 +112,15 @@ class Disturbances:
 
 
 def affects(episode: Episode, servers: Collection[str]) -> bool:
-    """Whether a fault concerns one of some servers, or may do so because it names nobody."""
+    """Whether a fault concerns one of some servers, or may do so because it names nobody.
+
+    A partition that leaves several of them together on one side does not.
+    """
     if episode.process:
         return episode.process in servers
-    named = {name for group in episode.groups for name in group.split()}
-    return not named or not named.isdisjoint(servers)
+    sides = [set(group.split()).intersection(servers) for group in episode.groups]
+    named = sum(map(len, sides))
+    return not sides or named == 1 or sum(map(bool, sides)) > 1
 
 
 def _clause(episode: Episode) -> str:

@@ -8,8 +8,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.causes.calls import Call, clock_of, time_at
-from tracekit.causes.mentions import containing, is_searchable, names_write
-from tracekit.causes.sightings import MAX_SIGHTINGS, Sighting, Stage
+from tracekit.causes.mentions import MAX_SIGHTINGS, containing, is_searchable, names_write
+from tracekit.causes.sightings import Sighting, Stage
 from tracekit.execution import Execution
 from tracekit.order.real_time import compare_clocks
 from tracekit.trace.columns import Column, ListColumn

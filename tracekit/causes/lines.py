@@ -16,14 +16,33 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.causes import server_line
 from tracekit.causes.calls import Call, Miss
 from tracekit.causes.log_files import LogFiles, as_quoted
-from tracekit.causes.mentions import KEY_LABELS, containing, is_searchable, labelled, names_key, names_write, token
-from tracekit.causes.server_line import MESSAGE, PEER, REQUEST, SPEAKER, VALUE, same_server, split_header, stage_of
-from tracekit.causes.sightings import MAX_SIGHTINGS, Sighting, Stage
+from tracekit.causes.mentions import (
+    KEY_LABELS,
+    MAX_SIGHTINGS,
+    containing,
+    is_searchable,
+    labelled,
+    names_key,
+    names_write,
+    token,
+)
+from tracekit.causes.server_line import (
+    MESSAGE,
+    PEER,
+    REQUEST,
+    SPEAKER,
+    VALUE,
+    same_server,
+    servers_of,
+    split_header,
+    stage_of,
+)
+from tracekit.causes.sightings import Sighting, Stage
 from tracekit.execution import Execution
 from tracekit.formats.authors import name_of_file
 from tracekit.formats.stamps import find_stamps
@@ -51,6 +70,7 @@ class Lines:
 
     def __init__(self, execution: Execution, files: LogFiles, misses: Sequence[Miss]) -> None:
         self.execution, self.trace, self.files = execution, execution.trace, files
+        self._servers = servers_of(self.trace)
         self.paths, self.found = files.with_other_lines(), list[_Found]()
         calls = [call for miss in misses for call in (miss.read, miss.write, miss.source) if call and self.paths]
         self.quoted = files.quote(place for call in calls for place in self._places(call))
@@ -61,13 +81,10 @@ class Lines:
         self._search([rf"(?i:{server_line.MESSAGE_LABELS})\W+(?:{ids})(?:\W|$)"] if ids else [])
 
     def _search(self, patterns: Sequence[str]) -> None:
-        source, line = self.trace.get("source"), self.trace.get("line")
         for path in self.paths if patterns else ():
             numbers, texts = self.files.search(path, "|".join(sorted(patterns)))
             taken = [found.numbers for found in self.found if found.path == path]
-            if source is not None and source.texts is not None and line is not None:
-                taken.append(line.values[source.values == source.code(self.files.name(path))])
-            new = np.flatnonzero(~isin(numbers, np.concatenate([numbers[:0], *taken])))
+            new = np.flatnonzero(~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken])))
             texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
             self.found += [_Found(path, numbers[new], texts, _times(texts))] if len(new) else []
 
@@ -133,14 +150,10 @@ class Lines:
     def _shared_ids(self) -> set[str]:
         """The request ids that several calls have, as those of one trace or of one counter for each client do."""
         ids = {named[1] for line in self.quoted.values() if (named := REQUEST.search(line))}
-        shared, operations = set(), self.execution.operations
-        source, line = self.trace.get("source"), self.trace.get("line")
-        if not ids or source is None or source.texts is None or line is None:
-            return ids
+        shared, seen, operations = set(), set[str](), self.execution.operations
         rows = np.where(operations.completion >= 0, operations.completion, operations.invoke)
-        seen: set[str] = set()
-        for path in self.files.paths:
-            own = line.values[rows][source.values[rows] == source.code(self.files.name(path))]
+        for path in self.files.paths if ids else ():
+            own = self.files.lines_of(path, rows)
             numbers, texts = self.files.search(path, "|".join(map(token, sorted(ids)))) if len(own) else (own, None)
             for at in np.flatnonzero(isin(numbers, own))[: 100 * MAX_SIGHTINGS].tolist():
                 if texts is not None and (named := REQUEST.search(texts[at].as_py()[:MAX_LINE])):
@@ -208,23 +221,13 @@ class Lines:
 
     @cached_property
     def _owners(self) -> dict[Path, str | None]:
-        """The files that gave no event, each with the known server after which it or its folder is named."""
-        source = self.trace.get("source")
-        read = set() if source is None or source.texts is None else set(source.texts.to_pylist())
-        skipped = [path for path in self.paths if self.files.name(path) not in read]
+        """The files without calls, each with the known server after which it or its folder is named."""
+        skipped = [path for path in self.paths if not len(self.files.lines_of_calls(path))]
         names = {path: (name_of_file(path), path.parent.name) for path in skipped}
         return {
             path: next(filter(None, (same_server(name, self._servers) for name in names[path])), None)
             for path in skipped
         }
-
-    @cached_property
-    def _servers(self) -> list[str]:
-        column = self.trace.get("replica.server")
-        if column is None:
-            return []
-        codes = unique(column.values[column.present])[:MAX_SIGHTINGS].tolist()
-        return [str(code) if column.texts is None else column.text(code) for code in codes]
 
 
 def _contradicts(line: Sighting, call: Call) -> bool:

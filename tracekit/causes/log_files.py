@@ -13,13 +13,16 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import head_of, is_binary, split_lines, strip_colours
+from tracekit.history.operations import client_rows
+from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 MAX_QUOTED = 400
@@ -32,7 +35,7 @@ class LogFiles:
     """The text files of a run, and the files beside them that were skipped."""
 
     def __init__(self, trace: Trace) -> None:
-        self.paths, self.accounts = trace.files, trace.accounts
+        self.trace, self.paths, self.accounts = trace, trace.files, trace.accounts
 
     def name(self, path: Path) -> str:
         """What `source` calls a file: its name, with its folder if that is needed to tell it from others."""
@@ -40,9 +43,30 @@ class LogFiles:
         return f"{path.parent.name}/{path.name}" if is_shared else path.name
 
     def with_other_lines(self) -> list[Path]:
-        """The files that may have lines which gave no event."""
-        used = {account.source for account in self.accounts if account.used == account.total}
+        """The files that may say more than their events: a line gave none, or a mapping took only some of its parts."""
+        source, is_other = self.trace.get("source"), self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
+        codes = (
+            [] if source is None or source.texts is None else unique(source.values[is_other & source.present]).tolist()
+        )
+        of_servers = {source.text(code) for code in codes if source}
+        used = {
+            account.source
+            for account in self.accounts
+            if account.used == account.total and not (account.source in of_servers and _is_mapped(account))
+        }
         return [path for path in self.paths if self.name(path) not in used and self._has_lines(path)]
+
+    def lines_of(self, path: Path, rows: Int64) -> Int64:
+        """The lines of a file that some events come from."""
+        source, line = self.trace.get("source"), self.trace.get("line")
+        if source is None or source.texts is None or line is None or (code := source.code(self.name(path))) < 0:
+            return np.empty(0, np.int64)
+        lines: Int64 = line.values[rows[source.values[rows] == code]]
+        return lines
+
+    def lines_of_calls(self, path: Path) -> Int64:
+        """The lines of a file that record the clients' calls."""
+        return self.lines_of(path, np.flatnonzero(client_rows(self.trace)))
 
     def _has_lines(self, path: Path) -> bool:
         """Whether an event's `line` counts the lines of this file, and not its records."""
@@ -81,6 +105,10 @@ class LogFiles:
             if sum(map(len, numbers)) >= MAX_FOUND:
                 break
         return np.concatenate(numbers), pa.concat_arrays(lines)
+
+
+def _is_mapped(account: Account) -> bool:
+    return account.reader == DRAFTED or account.reader.endswith(".toml")
 
 
 def as_quoted(line: str) -> str:

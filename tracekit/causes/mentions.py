@@ -8,9 +8,10 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64
-from tracekit.causes.sightings import MAX_SIGHTINGS
 from tracekit.trace.columns import matching
 
+MAX_SIGHTINGS = 1000
+"""Only this many records of one call are looked at."""
 MAX_LENGTH = 200
 """Longer keys and values are not searched for, since logs cut them off."""
 KEY_LABELS = "key|k|object|register|path"
@@ -60,6 +61,6 @@ def names_write(text: str, key: str | None, value: str) -> bool:
     if key is None or not names_key(text, key):
         return key is None and has_label
     name = f"{_START}{re.escape(key)}"
-    after = rf"""{name}["']?(?:\s*(?::=|[=,]|: |[-=]>| to |\s)|: ?\S+ [-=]>)\s*["']?{written}"""
+    after = rf"""{name}["']?(?:\s*(?::=|[=,]|: |[-=]>| to |\s)|:? ?\S+ [-=]>| \[[^,\]]*,)\s*["']?{written}"""
     before = rf"""(?<![\w.:=-]){written}["']? (?:to|into) (?:key[ =])?["']?{name}{_END}"""
     return has_label or re.search(f"{after}|{before}", text) is not None

@@ -16,7 +16,7 @@ from tracekit.results import CheckResult
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary.span import SPAN_ID
 
-MAX_CAUSES = 20
+MAX_CAUSES = 30
 """How many violations of a run get a cause. Each takes a pass over the servers' events."""
 
 
@@ -30,7 +30,7 @@ def with_causes(
         return list(checks)
     # Each check gets its first violation explained before any gets its second.
     ranked = [
-        ((number, not check.required, check.position), violation)
+        ((number > 0, not check.required, number, check.position), violation)
         for check in chosen
         for number, violation in enumerate(check.violations)
     ]

@@ -6,10 +6,13 @@ import re
 from collections.abc import Collection
 from functools import cache
 
+from tracekit.base.arrays import unique
 from tracekit.causes.mentions import VALUE_LABELS, labelled
 from tracekit.causes.sightings import Stage
 from tracekit.formats.words import WORDS, split_words, word_list
+from tracekit.trace.trace import Trace
 
+MAX_SERVERS = 1000
 MESSAGE_LABELS = "msg|msg_?id|message|message_?id|mid|rpc_?id"
 ID = r"[\w.:/#@-]*\d[\w-]*"
 MESSAGE = labelled(MESSAGE_LABELS, ID)
@@ -68,3 +71,12 @@ def same_server(name: str, known: Collection[str]) -> str | None:
     words = split_words(name)
     alike = [other for other in known if (own := split_words(other)) and words[-len(own) :] == own]
     return name if name in known else alike[0] if len(alike) == 1 else None
+
+
+def servers_of(trace: Trace) -> list[str]:
+    """The servers that the clients say have served them."""
+    column = trace.get("replica.server")
+    if column is None:
+        return []
+    codes = unique(column.values[column.present])[:MAX_SERVERS].tolist()
+    return [str(code) if column.texts is None else column.text(code) for code in codes]

@@ -10,9 +10,6 @@ from tracekit.base.immutable import immutable
 from tracekit.causes.calls import Call
 from tracekit.results import WitnessEvent
 
-MAX_SIGHTINGS = 1000
-"""Only this many records of one call are looked at."""
-
 
 class Stage(Enum):
     """What a server did with a call."""

@@ -11,7 +11,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.causes.calls import Call
-from tracekit.causes.sightings import MAX_SIGHTINGS, Sighting, Stage
+from tracekit.causes.mentions import MAX_SIGHTINGS
+from tracekit.causes.sightings import Sighting, Stage
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.mappings.span_rows import read_spans

@@ -80,6 +80,9 @@ class _Story:
         disturbances = self.execution.derive(Disturbances)
         lines = disturbances.between(write.invoke, self.miss.read.completion, {self.server, *self.involved})
         lines = [line for line in lines if code != "restart" or not line[1].startswith(f"{self.server} was down")]
+        if deposed := disturbances.deposed(self.server, self.miss.read):
+            lines, summary = [line for line in lines if line[0] != deposed[0]], f"{summary} {deposed[1]}"
+            self._add_row(deposed[0])
         for row, _ in lines:
             self._add_row(row)
         between = f" Between the write and the read, {listed([clause for _, clause in lines])}." if lines else ""
@@ -146,6 +149,7 @@ class _Story:
             return "missing-write", f"{summary} It was sent there by {sends[0].server}{message}."
         self._add(min(holders, key=lambda one: (one.stage is not Stage.APPLIED, one.time or 0)))
         names = sorted({one.server for one in holders})
+        self.involved.update(names)
         return "missing-write", f"{summary} It reached {listed(names[:4] + ['others'] * (len(names) > 4))}."
 
     def _by_participants(self, write: Call) -> tuple[str, str] | None:

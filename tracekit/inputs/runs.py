@@ -18,6 +18,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.logs import Logs, Origins
 from tracekit.inputs.paths import Files, find_files
+from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, read_traces
 from tracekit.inputs.settings import Settings
 from tracekit.trace.accounts import DRAFTED
@@ -79,6 +80,7 @@ def read_runs(
         for path, error in failed.items():
             if _may_skip(path, error, files, join, beside_others=bool(logs)):
                 inputs.skipped[path] = error.summary
+        inputs.skipped |= _server_logs(failed, files, logs) if failed and logs and join is not False else {}
         if join and not failed.keys() <= inputs.skipped.keys():
             continue  # a part of a run may show false violations
         runs = _group(logs, join, merge_spans)
@@ -172,6 +174,18 @@ def _read_logs(
         logs, failed = logs | some, failed | errors
     # Settings may declare only some logs of a run complete.
     return {log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()}, failed
+
+
+def _server_logs(failed: Mapping[str, TracekitError], files: Files, logs: Origins) -> dict[str, str]:
+    """Of the files that nothing could read, those that are the logs of a history's servers, with the reason to skip."""
+    from tracekit.inputs.server_logs import SKIPPED, is_server_log
+
+    misfits = [
+        path
+        for path, error in failed.items()
+        if error.code in MISFITS or error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.ALL_IGNORED)
+    ]
+    return {path: SKIPPED for path in misfits if is_server_log(files.paths[path], logs)}
 
 
 def _may_skip(path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool) -> bool:
