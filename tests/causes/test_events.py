@@ -8,8 +8,8 @@ import pytest
 import tracekit
 from tests.examples import recording
 from tests.formats.spans import otlp, span
-from tests.parts.test_families import simulated
 from tracekit.causes.calls import miss_of
+from tracekit.protocols import Simulation, protocols
 
 CALLS = """
     c1 invoke f=write key=x value=1 time_ns=1000000 request=a
@@ -75,10 +75,11 @@ def test_a_history_alone_has_no_cause():
     [("primary-backup", None), ("primary-backup", "volatile-backup"), ("causal-kv", None), ("raft", "stale-reads")],
 )
 def test_causes_agree_with_the_whole_run(protocol, mutant):
-    """A server cannot return a value before the write reaches it, and every story is in the order of true time."""
+    """A server cannot return a value before the write reaches it."""
     compared = 0
     for seed in range(4):
-        result = tracekit.analyze(simulated(protocol, mutant, seed), check="consistency.linearizable")
+        run = protocols()[protocol].simulate(Simulation(3, seed, "async", mutant=mutant, operations=120), None)
+        result = tracekit.analyze(run, check="consistency.linearizable")
         execution, trace = result.execution, result.execution.trace
         time, operations = trace.get("true_time_ns").values, execution.operations
         for violation in (violation for violation in result.violations if violation.cause):

@@ -159,9 +159,9 @@ def test_a_file_that_a_trace_names_is_never_opened(tmp_path):
 @pytest.mark.parametrize(
     ("name", "line"),
     [
-        ("other.log", "received key=cart:1 value=9 msg=9"),
+        ("other.log", "flushall: nothing is left of cart:1"),
         ("primary-2.log", "hello, PUT cart:1 to be 9 please"),
-        ("replica-2.log", "received key=cart:1 msg=9, and was elected"),
+        ("replica-2.log", "applied key=cart:1 and then ran flushall to take charge"),
     ],
 )
 def test_an_unreadable_log_that_may_matter_is_still_an_error(tmp_path, name, line):

@@ -61,25 +61,26 @@ def _needs_draft(log: Path) -> bool:
 
 def draft_of(logs: Sequence[Path]) -> Draft:
     """Drafts one mapping for some of `logs_in`. Raises TracekitError TK210 if that is not possible."""
-    found = _draft_for_clients(logs)
+    from tracekit.mappings.drafts.infer import draft
+
+    found = draft(without_servers(logs))
     if not any(isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs):
         return found
     comments, _, body = found.text.partition("\n\n")
     return replace(found, text=f"{comments}\n\n{UNWRAP}\n{body}")
 
 
-def _draft_for_clients(logs: Sequence[Path]) -> Draft:
-    """Drafts for all the logs or, if that gives the checks nothing, for those that are not named like servers."""
-    from tracekit.inputs.server_logs import has_server_name
-    from tracekit.mappings.drafts.infer import draft
+def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
+    """Leaves out the servers' own logs, if the others are a history."""
+    if len(logs) < 2:
+        return logs
+    from tracekit.inputs.server_logs import of_clients
 
-    others = [log for log in logs if not has_server_name(log)]
-    if 0 < len(others) < len(logs):
-        for some in (logs, others):
-            with suppress(TracekitError):
-                if (found := draft(some)).checkable:
-                    return found
-    return draft(logs)
+    clients = of_clients(logs)
+    with suppress(TracekitError):
+        if len(clients) < len(logs) and draft_of(clients).is_history:
+            return clients
+    return logs
 
 
 def draft_by_kind(logs: Sequence[Path]) -> Drafted:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.drafting import Drafted, draft_by_kind, draft_of, how_to_save, logs_in
+from tracekit.inputs.drafting import Drafted, draft_by_kind, draft_of, how_to_save, logs_in, without_servers
 from tracekit.inputs.near_traces import Outcome, is_better, needs_draft
 from tracekit.inputs.readers import MISFITS
 from tracekit.inputs.reading import Reader, existing, read_span_files
@@ -99,9 +99,11 @@ class Logs:
         is_asked: whether ``--from infer`` is given. If not, a draft that no check can use is dropped.
         """
         outcomes: dict[Paths, Outcome] = {}
-        for alike in [[paths] for paths in files] if self.join is False else [list(files)]:
-            logs = {paths: _logs_to_draft(files[paths], is_asked) for paths in alike}
-            drafts = draft_by_kind([log for some in logs.values() for log in some]).drafts
+        for group in [[paths] for paths in files] if self.join is False else [list(files)]:
+            logs = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
+            kept = without_servers([log for some in logs.values() for log in some])
+            alike = [paths for paths in group if not logs[paths] or any(log in kept for log in logs[paths])]
+            drafts = draft_by_kind(kept).drafts
             drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
             own = {paths: {drafts[log] for log in some if log in drafts} for paths, some in logs.items()}
             for paths in alike:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from tracekit.causes.mentions import names_key
@@ -22,6 +23,7 @@ from tracekit.trace.trace import Trace
 SKIPPED = "it is a server's log without events, so it is only searched for causes"
 MAX_BYTES = 1 << 24
 MAX_KEYS = 100
+REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"
 
 
 def has_server_name(path: Path) -> bool:
@@ -29,10 +31,22 @@ def has_server_name(path: Path) -> bool:
     return not set(word_list("server_files")).isdisjoint(split_words(name_of_file(path)))
 
 
+def of_clients(logs: Sequence[Path]) -> list[Path]:
+    """Leaves out the logs that are named like servers, if they are about replication and others remain.
+
+    One mapping for both sorts would take what servers apply for calls, or the servers for clients.
+    """
+    servers = {log: _start_of(log) for log in logs if has_server_name(log)}
+    if not 0 < len(servers) < len(logs) or not any(re.search(REPLICATION, data) for data in servers.values()):
+        return list(logs)
+    only_messages = all(_signs(data) <= {"message", "f"} for data in servers.values())
+    return [log for log in logs if log not in servers or not only_messages]
+
+
 def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
     """Whether a file is named like a server, mentions the keys of a history, and shows no sign of other events.
 
-    It may mention messages. It may mention calls too if the history says that this server served some.
+    It may mention messages. It may mention calls too if it replicates them, or if it is known to have served some.
     """
     histories = [log for log in logs if "f" in log and "key" in log]
     is_known = any(same_server(name_of_file(path), servers_of(log)) for log in histories)
@@ -40,20 +54,24 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
         return False
     if any(has_server_name(Path(log.path or "")) for log in histories):  # Then servers log their own calls.
         return False
-    try:
-        with open_binary(path) as stream:
-            data = as_utf8(read_block(stream, MAX_BYTES, path))
-    except TracekitError:
+    data = _start_of(path)
+    if is_binary(data) or not (is_known or _mentions_a_key(data[: 1 << 20].decode("utf-8", "replace"), histories)):
         return False
-    if is_binary(data) or not _mentions_a_key(data[: 1 << 20].decode("utf-8", "replace"), histories):
-        return False
-    calls = set() if is_known else {word for words in WORDS["calls"].values() for word in words.split()}
-    allowed = {"message", "f"} if is_known else {"message"}
-    account, _ = Ledger("", "", data).settle(Clues(by_words=True))
-    return all(
-        set(s.fields) <= allowed and calls.isdisjoint(re.findall("[a-z]{2,}", s.example.lower()))
-        for s in account.shapes
-    )
+    return _signs(data) <= ({"message", "f"} if is_known or re.search(REPLICATION, data) else {"message"})
+
+
+def _start_of(path: Path) -> bytes:
+    with suppress(TracekitError), open_binary(path) as stream:
+        return as_utf8(read_block(stream, MAX_BYTES, path))
+    return b""
+
+
+def _signs(data: bytes) -> set[str]:
+    """The fields of the events that the words of some lines point to."""
+    calls = {word for words in WORDS["calls"].values() for word in words.split() if len(word) > 1}
+    shapes = Ledger("", "", data).settle(Clues(by_words=True))[0].shapes
+    has_calls = any(calls.intersection(split_words(shape.example)) for shape in shapes)
+    return {field for shape in shapes for field in shape.fields} | ({"f"} if has_calls else set())
 
 
 def _mentions_a_key(text: str, histories: Sequence[Trace]) -> bool:

@@ -83,6 +83,11 @@ class Draft:
         """The draft, parsed as if it had been saved."""
         return parse_mapping(self.text, UNSAVED)
 
+    @property
+    def is_history(self) -> bool:
+        """Whether it maps the calls of clients."""
+        return any(source.target == "f" for source in self.mapping.sources)
+
 
 def draft(paths: Sequence[Path]) -> Draft:
     """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a new one.
