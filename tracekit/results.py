@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import Link, code_of
+from tracekit.base.statements import Link, code_of, facts_of
 from tracekit.errors import CheckFailed, TracekitError, nearest
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import guesses_among
@@ -176,24 +176,26 @@ def steps_of(events: Sequence[WitnessEvent], edges: Sequence[Edge], rivals: Coll
         step = Step(event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged)
         into = [edge for edge in edges if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT]
         if edge := next((edge for edge in into if edge.start == above), into[0] if into else None):
-            tie = _tie(edge, edge.start == above)
+            tie = _tie(edge, numbers.get(edge.start), edge.start == above)
             step = replace(step, after=numbers.get(edge.start), tie=tie, message=edge.message)
         steps.append(step)
         above = event.event
     return tuple(steps)
 
 
-def _tie(edge: Edge, adjacent: bool) -> str:
+def _tie(edge: Edge, number: int | None, adjacent: bool) -> str:
     """Words the link to an earlier step. adjacent: that step is directly above, so it need not be named."""
-    link = code_of(edge.reason)
+    link, earlier = code_of(edge.reason), f"step {number}" if number else edge.start
+    if template := facts_of(edge.reason).get("tie"):
+        return str(template).format(earlier)
     if link is Link.PROGRAM_ORDER:
-        return "" if adjacent else f"after {edge.start}"
+        return "" if adjacent else f"after {earlier}"
     if link is Link.READS_FROM:
-        return f"written at {edge.start}"
+        return f"written at {earlier}"
     if link is Link.MESSAGE:
         sender = edge.message[0] if edge.message else edge.start
-        return f"{edge.reason} from {sender.rpartition(':')[0] if adjacent or edge.message else edge.start}"
-    return edge.reason if adjacent else f"{edge.reason} ({edge.start})"
+        return f"{edge.reason} from {sender.rpartition(':')[0] if adjacent or edge.message else earlier}"
+    return edge.reason if adjacent else f"{edge.reason} ({earlier})"
 
 
 @rejects_old_order(suspected=bool)
@@ -276,6 +278,7 @@ class CheckResult:
             "facts": dict(self.facts),
             "remark": self.remark,
             "common_cause": self.common_cause,
+            "position": self.position if self.violations else None,
             "consequence_of": self.consequence_of,
             "violations_total": self.violations_total or len(self.violations),
             "violations": [violation_json(v) for v in self.violations],
@@ -435,8 +438,9 @@ class Result:
 
     @property
     def violations(self) -> tuple[Violation, ...]:
-        """The first few violations of each required check. `CheckResult.violations_total` counts them all."""
-        return tuple(replace(violation, check=c.check) for c in self.required for violation in c.violations)
+        """The first few violations of each required check, causes first. `CheckResult.violations_total` counts all."""
+        checks = sorted(self.required, key=lambda check: check.position)
+        return tuple(replace(violation, check=c.check) for c in checks for violation in c.violations)
 
     def __getitem__(self, name: str) -> CheckResult:
         """What one check found. Raises KeyError if it was not run."""

@@ -34,7 +34,7 @@ Operation = int | np.integer[Any]
 Tie = tuple[Operation, Operation, Statement]
 """Two operations, and why the first precedes the second. The reason is displayed next to the second."""
 
-BEFORE = Statement(Link.REAL_TIME, "began after that had ended")
+BEFORE = Statement(Link.REAL_TIME, "began after that had ended", tie="started after {} finished")
 BEFORE_REVERSED = Statement(Link.REAL_TIME, "ended before that began")
 READS_FROM = Statement(Link.READS_FROM, "read-from")
 """The reasons why one operation precedes another."""

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, difference, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Assumed, Statement
+from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
 from tracekit.kernels.engine import kernels
@@ -438,9 +438,12 @@ def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[
     clocks = compare_clocks(trace, clients, skew_ns, order)
     assumed, refuted = clocks.basis is Basis.ASSUMED, clocks.basis is Basis.REFUTED
     domains = len(unique(Skew.declared(trace).domain[clients]))
+    roundings = [facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred]
     if refuted:
         description = "messages show that the clients' clocks differ"
     elif assumed:
+        description = "one shared clock (assumed)"
+    elif clocks.declared_ns and clocks.declared_ns == max(roundings, default=0):  # The reader set this bound.
         description = "one shared clock (assumed)"
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"

@@ -255,7 +255,8 @@ def _assumptions(result: Result, verbose: bool, is_quiet: bool) -> list[str]:
 def _is_recorded(assumption: str) -> bool:
     """Whether an assumption only names its source, as ``order: message ids`` and ``model: kv (declared)`` do."""
     is_plain = re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption) is not None
-    return is_plain and code_of(assumption) in RECORDED and not isinstance(assumption, Guess)
+    is_declared = assumption.endswith("(declared)")
+    return is_plain and (is_declared or code_of(assumption) in RECORDED) and not isinstance(assumption, Guess)
 
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
