@@ -3,6 +3,7 @@
 ``python -m tests.tour [PAGE...]`` writes into the pages what the commands print today: read the difference.
 
     ```console 3-5      a command after $, and paragraphs 3 to 5 of its output
+    ```console READ     the same with the lines under some labels, separated by commas
     ```sh               commands that only have to work; what they write is there for those below
 """
 
@@ -23,7 +24,7 @@ from unittest.mock import patch
 from tracekit.cli.main import main as tracekit
 
 PAGES = Path(__file__).parents[1] / "docs/theory"
-SHOWN = re.compile(r"```console (\d+)(?:-(\d+))?\n\$ (.*)\n(?:.*\n)*?```")
+SHOWN = re.compile(r"```console ([\w,-]+)\n\$ (.*)\n(?:.*\n)*?```")
 RUN = re.compile(r"```sh\n((?:.*\n)*?)```")
 
 
@@ -43,10 +44,18 @@ def _written(part: str, output: cache[str]) -> str:  # type: ignore[valid-type]
         return part
     if not (shown := SHOWN.match(part)):
         return part
-    first, last, command = int(shown[1]), int(shown[2] or shown[1]), shown[3]
-    paragraphs = "\n\n".join(output(command).split("\n\n")[first - 1 : last])
+    command = shown[2]
     head = part[: part.index("\n") + 1]
-    return f"{head}$ {command}\n{paragraphs}\n```{part[shown.end() :]}"
+    return f"{head}$ {command}\n{_chosen(output(command), shown[1])}\n```{part[shown.end() :]}"
+
+
+def _chosen(text: str, which: str) -> str:
+    if which[0].isdigit():
+        first, _, last = which.partition("-")
+        return "\n\n".join(text.split("\n\n")[int(first) - 1 : int(last or first)])
+    blocks = [re.search(rf"^{label} .*(?:\n {{14}}.*)*", text, re.MULTILINE) for label in which.split(",")]
+    assert all(blocks), f"{which} is not in\n{text}"
+    return "\n".join(block[0] for block in blocks if block)
 
 
 def printed(command: str) -> str:

@@ -303,10 +303,12 @@ def committed_differ(run: Run) -> set[Hashable]:
 
 
 def _commits(run: Run) -> list[dict[str, Any]]:
-    return [
+    rises = [
         s for s in run.states.values()
-        if run.still_leads(s) and s["before"]["commit"] is not None and s["commit"] > s["before"]["commit"]
+        if run.leads(s) and s["before"] and s["before"]["commit"] is not None and s["commit"] > s["before"]["commit"]
     ]  # fmt: skip
+    own = [s for s in rises if [term for term, *_ in s["log"][s["commit"] - 1 : s["commit"]]] == [s["term"]]]
+    return [s for s in rises if run.still_leads(s) or s in own]
 
 
 def commit_current_term(run: Run) -> set[Hashable]:

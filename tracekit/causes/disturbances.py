@@ -50,7 +50,8 @@ class Disturbances:
             return []
         since, until = self.clock.values[[first, last]]
         faults = [one for one in self.episodes if affects(one, servers) and self.overlaps(one, since, until)]
-        clauses = [(one.start, _clause(one)) for one in faults]
+        last_of_each = {(one.state, one.process): one for one in faults}
+        clauses = [(one.start, _clause(one)) for one in last_of_each.values()]
         elected = [reign for reign in self.reigns if since <= reign["from, ns"] <= until]
         clauses += [(self._row(one), f"{one['leader']} became the leader{self._term(one)}") for one in elected[-1:]]
         return list({clause: (row, clause) for row, clause in clauses}.values())[-MAX_NAMED:]

@@ -107,7 +107,7 @@ class Committed(Facts):
 class Commits(Facts):
     """Events at which a leader raises its commit index by counting replicas.
 
-    What it learned before it won the election is not included.
+    What it may have learned before it won the election is not included. An entry of its own term cannot be that.
 
     Attributes
     ----------
@@ -365,9 +365,10 @@ class Logs:
     @cached_property
     def commits(self) -> Commits:
         """See `Commits`."""
-        before = self.raft.before(self.raft.commit)
-        at = np.flatnonzero(self.still_leads & (before >= 0) & (self.raft.commit > before))
-        return Commits(at, self.raft.commit[at], self.raft.term[at], self.entries(at, self.raft.commit[at]))
+        raft, before = self.raft, self.raft.before(self.raft.commit)
+        at = np.flatnonzero(raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before))
+        rises = Commits(at, raft.commit[at], raft.term[at], self.entries(at, raft.commit[at]))
+        return rises[self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))]
 
     @cached_property
     def committed(self) -> Committed:
