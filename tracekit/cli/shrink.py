@@ -62,7 +62,7 @@ def _summary(excerpt: Excerpt, output: str) -> str:
     notes = [
         "The excerpt proves the violation, whatever was left out."
         if excerpt.proves
-        else "The violation may rest on events that did not happen, so only the original run proves it.",
+        else "The violation may rest on the absence of events, so only the original run proves it.",
         *excerpt.notes,
     ]
     if not excerpt.minimal:

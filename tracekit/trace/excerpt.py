@@ -52,7 +52,7 @@ class Mark:
         """A clause that says whether the excerpt is enough to prove the violation."""
         if self.coverage is None:
             return "the violation stands whatever was left out"
-        return "the violation may rest on events that did not happen, so only the original proves it"
+        return "the violation may rest on the absence of events, so only the original proves it"
 
     @property
     def statement(self) -> Statement:

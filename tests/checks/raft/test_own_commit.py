@@ -12,6 +12,8 @@ RUN = """
     n1 raft.become_leader raft.role=leader raft.term=2 raft.log_from=2 raft.entry_terms=[2] raft.commit={commit}
     n1 send raft.append_entries message=1 peer=n2 raft.message_entries=1
     n2 receive raft.append_entries message=1 peer=n1 raft.term=2 raft.log_from=2 raft.entry_terms=[2]
+    n2 send raft.append_entries_response message=2 peer=n1
+    n1 receive raft.append_entries_response message=2 peer=n2
 """
 
 
