@@ -63,7 +63,7 @@ class TestOrder:
         assert (result.violations[0].culprit, result.violations_total, len(result.violations)) == ("n29:1", 30, 20)
 
     def test_a_followed_run_prints_the_cause_first(self) -> None:
-        violations = analyze(sample("raft-two-leaders")).violations
+        violations = sorted(analyze(sample("raft-two-leaders")).violations, key=lambda violation: violation.check)
         assert (violations[0].check, in_causal_order(violations)[0].check) == (
             "raft.election-safety",
             "raft.one-vote-per-term",

@@ -15,6 +15,7 @@ from tracekit.consistency import effort, ladder
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
+from tracekit.report.measurements import measured
 from tracekit.report.terminal import render
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
@@ -80,7 +81,7 @@ def test_what_fails_fails_above() -> None:
 
 def test_the_summary_names_strongest_and_weakest() -> None:
     result = analyze(history(*STALE), check=["consistency.linearizable", "consistency.sequential"])
-    assert result.ladder.startswith("sequential holds, linearizable fails: 1 breach")
+    assert result.ladder.startswith("sequential holds, linearizable fails: 1 violation")
 
 
 def test_named_checks_are_run_even_where_they_are_implied() -> None:
@@ -148,15 +149,19 @@ def test_the_paper_s_figure_on_the_ladder() -> None:
     assert by_name(found.checks)["consistency.causal-memory"].verdict is Verdict.HOLDS
 
 
-def test_why_a_measured_model_is_undecided_is_told_at_once() -> None:
+def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     found = analyze(history(*STALE))
-    assert found.checks and "eventual: unknown: the run is not marked quiescent" in " ".join(render(found).split())
+    assert "UNDECIDED     consistency.eventual (not required); -v says why" in render(found)
+    assert "eventual: unknown: the run is not marked quiescent" in " ".join(render(found, verbose=True).split())
     long = CheckResult(check="consistency.eventual", examined={"keys": 1}, reasons=("because " * 60 + "so",))
-    shown, whole = (render(replace(found, checks=(long,)), verbose=verbose) for verbose in (False, True))
+    ((_, shown),), whole = (
+        measured(replace(found, checks=(long,))),
+        render(replace(found, checks=(long,)), verbose=True),
+    )
     assert " ..." in shown and "because so" not in " ".join(shown.split())
     assert "because so" in " ".join(whole.split())
     two = (replace(long, reasons=("no.",)), replace(long, check="consistency.pram", reasons=("no.",)))
-    assert "eventual, pram: unknown: no." in render(replace(found, checks=two))
+    assert "eventual, pram: unknown: no." in render(replace(found, checks=two), verbose=True)
 
 
 def test_a_value_out_of_thin_air_is_seen_where_nobody_wrote_at_all() -> None:

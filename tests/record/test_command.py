@@ -31,7 +31,7 @@ def test_all_faults_in_one_run(capsys: pytest.CaptureFixture[str]) -> None:
     assert tracekit(*ETCD, "--duration", "1s", "--rate", 50) == 0
     faults = [event["name"].removeprefix("fault.") for event in events(read_trace("history.parquet")) if event["name"]]
     assert faults == ["kill", "kill-end", "pause", "pause-end", "partition", "heal", "delay", "delay-end"]
-    assert "1 of 3 processes crashed" in " ".join(capsys.readouterr().out.split())
+    assert "1 process crashed" in " ".join(capsys.readouterr().out.split())
 
 
 def test_a_running_server_keeps_its_data_and_its_password(monkeypatch: pytest.MonkeyPatch) -> None:

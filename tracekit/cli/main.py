@@ -7,6 +7,7 @@ import importlib
 import os
 import pkgutil
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
@@ -101,7 +102,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     try:
         save_address_space()
         colours = False if os.environ.get("NO_COLOR") else None  # None: only on a terminal
-        code = tracekit_command.main(args=arguments, prog_name="tracekit", standalone_mode=False, color=colours)
+        startup_s = time.thread_time() if arguments is None else 0.0  # Starting Python keeps the processor busy.
+        code = tracekit_command.main(arguments, "tracekit", standalone_mode=False, color=colours, obj=startup_s)
         sys.exit(code if isinstance(code, int) else 0)
     except TracekitError as error:
         _fail(str(error), EXIT_USAGE)

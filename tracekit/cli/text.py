@@ -166,8 +166,8 @@ def interruptible() -> Iterator[Callable[[], bool]]:
 
 
 def stopwatch() -> Callable[[], float]:
-    """Returns a function that gives the seconds since the process began. Call it before any work."""
-    started = time.perf_counter() - time.thread_time()  # Python's start and its imports keep the processor busy.
+    """Returns a function that gives the seconds since now, plus those that `main` found the start of Python to take."""
+    started = time.perf_counter() - (click.get_current_context().obj or 0.0)
     return lambda: time.perf_counter() - started
 
 

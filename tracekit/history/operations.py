@@ -441,9 +441,7 @@ def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[
     roundings = [facts_of(phrase).get("error_ns", 0) for phrase in trace.inferred]
     if refuted:
         description = "messages show that the clients' clocks differ"
-    elif assumed:
-        description = "one shared clock (assumed)"
-    elif clocks.declared_ns and clocks.declared_ns == max(roundings, default=0):  # The reader set this bound.
+    elif assumed or 0 < max(roundings, default=0) == clocks.declared_ns:  # The reader may have set the bound.
         description = "one shared clock (assumed)"
     elif clocks.declared_ns is not None:
         description = f"clocks that differ by at most {duration(clocks.declared_ns)} (declared)"

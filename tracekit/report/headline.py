@@ -21,7 +21,8 @@ CHECK_NAMES = {
 }  # fmt: skip
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""
-TELLING_UNITS = ("operations", "transactions", "elections", "commits")
+NAMED_MONITORS = 4
+TELLING_UNITS = ("operations", "keys", "transactions", "elections", "commits")
 
 
 def tally(required: Sequence[CheckResult]) -> str:
@@ -52,7 +53,7 @@ def what_holds(names: Sequence[str], counted: Sequence[CheckResult] = ()) -> str
         members = list(group)
         if family in FAMILIES:
             own = [name.partition(".")[2] for name in members]
-        elif len(members) == 1 or family in BACKGROUND:
+        elif len(members) == 1 or family in BACKGROUND or (family == "monitor" and len(members) <= NAMED_MONITORS):
             own = [CHECK_NAMES.get(name, name) for name in members]
         else:
             own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]

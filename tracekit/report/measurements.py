@@ -41,7 +41,8 @@ def measured(result: Result, verbose: bool = False) -> list[tuple[str, str]]:
 
 def notable(result: Result) -> list[str]:
     """The remarkable facts, each once, the most important first."""
-    ladder = [fact for _, fact in _ladder(result)]
+    says_more = any(c.check in RELATED and not c.required and (c or c.violations) for c in result.checks)
+    ladder = [fact for _, fact in _ladder(result) if says_more]
     broken = [
         f"{c.check} is violated, but not required"
         for c in _off_the_ladder(result)

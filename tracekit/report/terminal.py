@@ -20,7 +20,7 @@ from tracekit.trace.guesses import Guess, guesses_among
 from tracekit.trace.trace import SkipKind, skip_kind
 
 WIDTH = 100
-MAX_LINES = 36
+MAX_LINES = 35
 """If the output would be longer, only the first violation is shown in full."""
 LABEL = 14
 FAMILY = 13
@@ -106,12 +106,13 @@ def _text(result: Result, style: Style, width: int, verbose: bool, brief: bool) 
         blocks += [_measurements_block(result, width), _assumptions_block(result, verbose, width)]
         return "\n\n".join(filter(None, blocks))
     requests = waterfalls(result, width, style)
-    closing = [_undecided_line(result, width), _assumptions_block(result, verbose, width)]
+    closing = ["" if brief else _undecided_line(result, width), _assumptions_block(result, verbose, width)]
     if result.verdict is Verdict.HOLDS and not requests:
         room = HEALTHY_LINES - len("\n".join(filter(None, [*blocks, *closing])).splitlines())
+        room = room if room > 0 else 2 * NOTABLE_LINES  # It is too long anyway.
         return "\n".join(filter(None, [*blocks, _notable_block(result, width, room), *closing]))
     also = _labelled_block("HOLDS", [_held(holds)], width) if holds and not result else ""
-    room = NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
+    room = 2 if brief else NOTABLE_LINES if result.verdict is Verdict.VIOLATED else 3 * NOTABLE_LINES
     blocks += requests
     blocks.append("\n".join(filter(None, [also, _notable_block(result, width, room), *closing])))
     return "\n\n".join(filter(None, blocks))
@@ -206,7 +207,7 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     blocks, is_quiet = [], bool(result) and not verbose
     if result.trace.accounts:
         dismissals = {shape.dismiss for account in result.trace.accounts for shape in account.shapes}
-        lines = describe_accounts(result.trace.accounts, verbose, 1 if is_quiet else SHOWN_INPUTS)
+        lines = describe_accounts(result.trace.accounts, verbose, 2 if is_quiet else SHOWN_INPUTS)
         blocks.append(_labelled_block("READ", lines, width, dismissals))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))

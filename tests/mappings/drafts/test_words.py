@@ -16,8 +16,8 @@ from tracekit.mappings.drafts.infer import _draft_tables
 from tracekit.mappings.drafts.sentences import Sentence, tokenize
 
 MEANINGLESS = "zork"
-OF_LEFTOVERS = {"signs", "lists.talk", "lists.hearsay", "lists.changes"}
-"""These only judge lines that were not understood."""
+OF_LEFTOVERS = {"signs", "lists.talk", "lists.hearsay", "lists.changes", "stages", "lists.server_files"}
+"""These only judge lines and files that were not understood."""
 
 
 def lists_in(part, path=""):
