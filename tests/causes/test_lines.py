@@ -200,3 +200,46 @@ def test_a_write_in_free_text(text, is_named):
 def test_who_wrote_a_line_and_what_it_says(line, names, stage):
     header, message = split_header(line)
     assert (header, stage_of(message, ["x"])) == (names, stage)
+
+
+def healthy(folder, *at_replica_2):
+    """The logs without their stale read, and with more lines in replica-2's."""
+    files = write(folder, STORIES["had-write"])
+    api, replica = folder / "api.log", folder / "replica-2.log"
+    api.write_text(api.read_text().replace("value=7 node=replica-2", "value=8 node=replica-2"))
+    replica.write_text(replica.read_text() + "".join(f"2026-03-01 10:00:00,{line}\n" for line in at_replica_2))
+    return files
+
+
+STALE_CALL = "502 INFO [worker-3] GET key=cart:1 value=7 node=replica-2 status=200 took=2ms"
+
+
+def test_a_call_in_a_servers_log_is_not_skipped(tmp_path):
+    assert tracekit.analyze(healthy(tmp_path))
+    assert tracekit.analyze(healthy(tmp_path, STALE_CALL)).exit_code == 1
+
+
+def test_a_call_at_the_end_of_a_long_servers_log_is_not_skipped(tmp_path):
+    files = healthy(tmp_path, *["450 INFO [replica-2] applied key=cart:2 value=1 msg=9"] * 280_000, STALE_CALL)
+    with pytest.raises(TracekitError, match=r"replica-2\.log"):
+        tracekit.analyze(files)
+
+
+def test_a_write_in_a_servers_log_invents_no_violation(tmp_path):
+    files = healthy(tmp_path, "502 INFO [worker-3] PUT key=cart:1 value=9 status=200 took=2ms")
+    with files[0].open("a") as api:
+        api.write("2026-03-01 10:00:00,602 INFO [worker-1] GET key=cart:1 value=9 node=replica-2 status=200 took=2ms\n")
+    assert not tracekit.analyze(files).violations
+
+
+def test_servers_with_a_draft_of_their_own_are_still_checked(tmp_path):
+    (api, *_) = write(tmp_path, LATE, client_style="json")
+    lines = {
+        "primary": [f"send message {number} to replica-1" for number in (1, 2)],
+        "replica-1": [*(f"received message {number} from primary" for number in (1, 2)), "applied it"],
+    }
+    for name, own in lines.items():
+        stamped = (f"2026-03-01 10:00:00,10{k} INFO [{name}] {line}\n" for k, line in enumerate(own))
+        (tmp_path / f"{name}.log").write_text("".join(stamped))
+    result = tracekit.analyze([api, *(tmp_path / f"{name}.log" for name in lines)])
+    assert result["channel.delivery"].examined["received"] == 2

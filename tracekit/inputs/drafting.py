@@ -71,16 +71,24 @@ def draft_of(logs: Sequence[Path]) -> Draft:
 
 
 def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
-    """Leaves out the servers' own logs, if the others are a history."""
+    """Leaves out the servers' logs if the others are a history, unless they can have a draft of their own."""
     if len(logs) < 2:
         return logs
     from tracekit.inputs.server_logs import of_clients
+    from tracekit.mappings.drafts.infer import by_kind
 
     clients = of_clients(logs)
+    if len(clients) == len(logs) or not _has_draft(clients, of_calls=True):
+        return logs
+    apart = [alike for alike in by_kind(logs) if not any(log in clients for log in alike)]
+    kept = [*clients, *(log for alike in apart if _has_draft(alike, of_calls=False) for log in alike)]
+    return [log for log in logs if log in kept]
+
+
+def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
     with suppress(TracekitError):
-        if len(clients) < len(logs) and draft_of(clients).is_history:
-            return clients
-    return logs
+        return (found := draft_of(logs)).checkable and found.is_history is of_calls
+    return False
 
 
 def draft_by_kind(logs: Sequence[Path]) -> Drafted:
