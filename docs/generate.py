@@ -111,11 +111,11 @@ def vocabulary() -> str:
 
 
 def check_index() -> str:
-    """docs/reference/checks.md"""
+    """docs/reference/checks/README.md"""
     head = "# Checks\n\n`tracekit explain NAME` shows the same pages.\n\n| check | the rule |\n| --- | --- |"
     lines = [NOTE + head]
     for entry in checks().values():
-        page = f"../../tracekit/pages/{entry.family}.md#{entry.name.replace('.', '')}"
+        page = f"{entry.family}.md#{entry.name.replace('.', '')}"
         lines.append(f"| [{entry.name}]({page}) | {entry.summary} |")
     return "\n".join(lines) + "\n"
 
@@ -253,7 +253,12 @@ def size(count: int) -> str:
     return next(f"{count // unit:,} {name}" for name, unit in units.items() if count % unit == 0)
 
 
-PAGES = {"trace-format.md": trace_format, "vocabulary.md": vocabulary, "checks.md": check_index, "limits.md": limits}
+PAGES = {
+    "trace-format.md": trace_format,
+    "vocabulary.md": vocabulary,
+    "checks/README.md": check_index,
+    "limits.md": limits,
+}
 
 
 def main() -> None:

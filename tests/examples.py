@@ -74,7 +74,7 @@ def found(name: str, events: str) -> str:
 
 def main(*families: str) -> None:
     """Writes today's findings into the pages of some families, or of all."""
-    for path in sorted(Path(pages.__file__).parent.glob("*.md")):
+    for path in sorted((Path(__file__).parents[1] / "docs/reference/checks").glob("*.md")):
         if families and path.stem not in families:
             continue
         text = path.read_text("utf-8")

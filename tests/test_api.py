@@ -20,7 +20,7 @@ from tracekit import Operation
 from tracekit.api import Settings
 from tracekit.trace.parquet import to_table
 
-DOCS = Path(__file__).parents[1] / "docs"
+DOCS = Path(__file__).parents[1] / "docs/guides"
 STALE = [("a", "put", "x", 1, 0, 10), ("a", "put", "x", 2, 20, 30), ("b", "get", "x", 1, 40, 50)]
 
 

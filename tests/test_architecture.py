@@ -22,7 +22,7 @@ from tracekit.trace.recorder import Recorder
 ROOT = Path(__file__).parents[1]
 
 LAYERS = re.findall(r"`(\w+)(?:/|\.py)`", " ".join(
-    re.findall(r"(?m)^\| \d+ \| (.+?) \|", (ROOT / "docs/architecture.md").read_text("utf-8"))
+    re.findall(r"(?m)^\| \d+ \| (.+?) \|", (ROOT / "docs/development/architecture.md").read_text("utf-8"))
 ))  # fmt: skip
 """The packages and modules of tracekit, as the docs list them. Each may import only those before it."""
 

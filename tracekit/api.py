@@ -1,4 +1,4 @@
-"""tracekit.analyze(): the command of that name, for Python. docs/python.md shows how to use it."""
+"""tracekit.analyze(): the command of that name, for Python. docs/guides/python.md shows how to use it."""
 
 from __future__ import annotations
 
@@ -85,13 +85,13 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         `Execution`; a pandas or Arrow table of events or of operations; or a list of operations
         ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
     model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
-        and `step` (docs/models.md). Default: what the run declares, or else inferred from the operations.
+        and `step` (docs/reference/models.md). Default: what the run declares, or else inferred from the operations.
     checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the usual ones.
     check: the same, as the command line spells it.
     expect: a consistency model or an isolation level to require: ``"causal"``, ``"serializable"``.
     everything: also run the other checks, even if `checks` or `expect` is given.
     never, inevitable: expressions that no global state may satisfy, and that every ordering must pass through.
-    monitors: your own rules and specifications, or the files that define them (docs/monitors.md).
+    monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
     format: a format's name or a mapping's path, one for each kind of file. Default: recognised by content.
     causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
     skew: how far the recorders' clocks may differ: ``"5ms"``, a timedelta, or seconds. Default: 0.
@@ -102,8 +102,8 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     options: several of these settings as one `Options` value. Keywords override it.
     command: stored in the result, as the command that produced it.
     progress: called before each check with its name, the number of checks done, and their total.
-    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts
-        (docs/large-runs.md). Default: what the machine allows. The result's `execution` is then one of the parts.
+    max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts.
+        Default: what the machine allows. The result's `execution` is then one of the parts.
     engine, scratch, horizon: for such a run, who does the work (``"dask"``), where parts are kept, and how many recent
         events a window hands on.
 

@@ -1,6 +1,6 @@
 """Finds checks, formats and exports by scanning their packages, so adding one needs no edit elsewhere.
 
-Other packages add checks and formats through entry points (docs/plugins.md).
+Other packages add checks and formats through entry points (docs/guides/plugins.md).
 """
 
 from __future__ import annotations

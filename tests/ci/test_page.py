@@ -1,4 +1,4 @@
-"""docs/ci.md: its commands, also those for the hosts, do what it says."""
+"""docs/guides/ci.md: its commands, also those for the hosts, do what it says."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 from tests.ci.conftest import ROOT, analyze, write
 from tracekit.inputs.config import KEYS, find_config
 
-PAGE = (ROOT / "docs/ci.md").read_text()
+PAGE = (ROOT / "docs/guides/ci.md").read_text()
 BLOCKS = dict(re.findall(r"```(\w+)\n(.*?)```", PAGE, re.DOTALL))
 
 

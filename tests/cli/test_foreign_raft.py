@@ -1,4 +1,4 @@
-"""Raft's events as another language writes them: logs by hand, from the reference and docs/recording.md alone."""
+"""Raft's events as another language writes them: logs by hand, from the manual alone."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The code in ``docs/adding-a-check.md`` works as printed, and raises no false alarm on cut logs."""
+"""The code in ``docs/development/adding-a-check.md`` works as printed, and raises no false alarm on cut logs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace
 
-GUIDE = Path(__file__).parents[2] / "docs/adding-a-check.md"
+GUIDE = Path(__file__).parents[2] / "docs/development/adding-a-check.md"
 VOCABULARY, RULE = re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
 Judge = Callable[[Trace], CheckResult]
 

@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import importlib.util
-import os
 import re
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 from types import ModuleType
 
 import pytest
 
+from tests.manual import ROOT, shell
 from tracekit.trace.recorder import Recorder
-
-ROOT = Path(__file__).parents[2]
 
 
 def generator() -> ModuleType:
@@ -26,29 +22,9 @@ def generator() -> ModuleType:
     return module
 
 
-@pytest.mark.parametrize("name", ["trace-format.md", "vocabulary.md", "checks.md", "limits.md"])
+@pytest.mark.parametrize("name", ["trace-format.md", "vocabulary.md", "checks/README.md", "limits.md"])
 def test_generated_pages_are_current(name: str) -> None:
     assert (ROOT / "docs/reference" / name).read_text() == generator().PAGES[name](), "run: python docs/generate.py"
-
-
-def shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
-    """Runs a command line as it stands in the docs; ``tracekit`` is this checkout's."""
-    script = folder / "bin" / "tracekit"
-    if not script.exists():
-        script.parent.mkdir()
-        script.write_text(f"#!{sys.executable}\nfrom tracekit.__main__ import run\nrun()\n")
-        script.chmod(0o755)
-    env = {**os.environ, "PATH": f"{script.parent}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
-    return subprocess.run(["bash", "-c", command], cwd=folder, env=env, capture_output=True, text=True, timeout=280)
-
-
-def test_the_smallest_trace_of_the_docs(tmp_path: Path) -> None:
-    page = (ROOT / "docs/reference/trace-format.md").read_text()
-    code = re.search(r"```python\n(.*?)```", page, re.DOTALL)
-    assert code
-    subprocess.run([sys.executable, "-c", code[1]], cwd=tmp_path, check=True, timeout=60)
-    done = shell("tracekit analyze tiny.parquet", tmp_path)
-    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def readme_commands() -> list[str]:

@@ -7,14 +7,13 @@ from pathlib import Path
 
 import pytest
 
-import tracekit.pages
 from tracekit.formats.times import UNITS
 from tracekit.mappings.mapped import read_mapped
 from tracekit.mappings.mapping import OPERATION, OPTIONS, TOP, parse_mapping
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 
-PAGE = (Path(tracekit.pages.__file__).parent / "mapping.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/reference/mapping.md").read_text("utf-8")
 EXAMPLES = re.findall(r"```(?:json|text|csv)\n(.*?)```\n```toml\n(.*?)```\n```events\n(.*?)```", PAGE, re.DOTALL)
 
 

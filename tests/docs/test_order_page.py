@@ -1,4 +1,4 @@
-"""What docs/order.md shows works as it stands there."""
+"""What docs/concepts/order.md shows works as it stands there."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ import sys
 import pytest
 
 import tracekit
-from tests.docs.test_docs import ROOT
+from tests.manual import ROOT
 
-BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "docs/order.md").read_text(), re.DOTALL)
+BLOCKS = re.findall(r"```python\n(.*?)```", (ROOT / "docs/concepts/order.md").read_text(), re.DOTALL)
 
 
 @pytest.mark.parametrize("code", BLOCKS, ids=["happens-before", "cuts"])

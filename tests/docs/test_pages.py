@@ -43,6 +43,6 @@ def test_every_anomaly_is_explained() -> None:
         for result in analyze(recording(check.page["Example"].partition("\n\n")[0]), check=(name,)).checks
         for violation in result.violations
     }
-    assert found <= set(pages("anomalies")), "tracekit/pages/anomalies.md has a line for each"
+    assert found <= set(pages("anomalies")), "docs/reference/anomalies.md has a line for each"
     for anomaly, page in pages("anomalies").items():
         assert re.fullmatch(r".+\. Check: `(.+)`\.", page.summary)[1] in {*checks(), "monitor"}, anomaly  # type: ignore[index]

@@ -1,4 +1,4 @@
-"""What docs/predicates.md shows works as it stands there."""
+"""What docs/guides/predicates.md shows works as it stands there."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.test_docs import shell
+from tests.manual import shell
 from tracekit.order.expressions import parse, parse_total
 
 ROOT = Path(__file__).parents[2]
-PAGE = (ROOT / "docs/predicates.md").read_text()
+PAGE = (ROOT / "docs/guides/predicates.md").read_text()
 
 
 def commands() -> list[str]:

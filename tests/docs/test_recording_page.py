@@ -1,4 +1,4 @@
-"""docs/recording.md: its code runs, and every command that it shows does what it says."""
+"""docs/guides/recording.md: its code runs, and every command that it shows does what it says."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.test_docs import ROOT, shell
+from tests.manual import ROOT, shell
 
-PAGE = (ROOT / "docs/recording.md").read_text()
+PAGE = (ROOT / "docs/guides/recording.md").read_text()
 
 
 def blocks(language: str) -> list[str]:

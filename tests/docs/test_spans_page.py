@@ -11,10 +11,12 @@ from tracekit.inputs.reading import read_trace
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 
-PAGES = Path(__file__).parents[2] / "docs/formats"
+PAGES = Path(__file__).parents[2] / "docs"
 
 
-@pytest.mark.parametrize("page", ["spans.md", "perfetto.md", "traceparent.md"])
+@pytest.mark.parametrize(
+    "page", ["guides/spans.md", "reference/formats/perfetto.md", "reference/formats/traceparent.md"]
+)
 def test_the_example_makes_its_events(tmp_path: Path, page: str) -> None:
     text = (PAGES / page).read_text("utf-8")
     ((spans, events),) = re.findall(r"```(?:json|text)\n(.*?)```\n```events\n(.*?)```", text, re.DOTALL)

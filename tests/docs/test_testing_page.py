@@ -1,4 +1,4 @@
-"""docs/testing.md: every command that it shows works, here with numbers that take seconds."""
+"""docs/development/testing.md: every command that it shows works, here with numbers that take seconds."""
 
 from __future__ import annotations
 
@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.test_docs import ROOT
+from tests.manual import ROOT
 
-COMMANDS = re.findall(r"^    (python .*)$", (ROOT / "docs/testing.md").read_text(), re.MULTILINE)
+COMMANDS = re.findall(r"^    (python .*)$", (ROOT / "docs/development/testing.md").read_text(), re.MULTILINE)
 SMALLER = {
     "python -m tests.search\n": "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n",
     "tests/order -k TestAgainstAllCuts --examples 100000": "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' "

@@ -1,4 +1,4 @@
-"""docs/transactions.md says what happens."""
+"""docs/guides/transactions.md says what happens."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from tracekit.cli.main import main
 from tracekit.consistency.ladder import IMPLIES
 
-PAGE = (Path(__file__).parents[2] / "docs/transactions.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/guides/transactions.md").read_text()
 
 
 def test_the_commands(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:

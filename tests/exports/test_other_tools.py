@@ -138,7 +138,7 @@ def test_a_diagram_that_cannot_fit_is_refused(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
-PAGE = (Path(__file__).parents[2] / "docs/exports.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/guides/exports.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize(("arguments", "said"), [

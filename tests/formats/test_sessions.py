@@ -137,7 +137,7 @@ def test_damaged_files_are_survived(name: str, tmp_path: Path, data: st.DataObje
 
 @pytest.mark.parametrize("name", NAMES)
 def test_the_write_skews_of_the_page(name: str, tmp_path: Path) -> None:
-    page = (Path(__file__).parents[2] / "docs/formats/transactions.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/reference/formats/transaction-histories.md").read_text()
     if name in ("cobra", "dbcop-bincode"):
         trace = read_trace(write(name, SKEW, tmp_path / "history"))
     else:

@@ -156,7 +156,7 @@ def test_a_history_in_several_files(tmp_path: Path, read: int, code: int) -> Non
 
 @pytest.mark.parametrize(("second", "verdict"), [("m2", Verdict.HOLDS), ("m1", Verdict.VIOLATED)])
 def test_messages_as_a_queue(tmp_path: Path, second: str, verdict: Verdict) -> None:
-    page = (Path(MAPPING).parents[1] / "formats/spans.md").read_text("utf-8")
+    page = (Path(MAPPING).parents[1] / "guides/spans.md").read_text("utf-8")
     (tmp_path / "queue.toml").write_text(page.split("```toml")[2].partition("```")[0])
     spans = [
         span(k, "client", 2 * k, 2 * k + 1)

@@ -31,7 +31,7 @@ def calls(*entries: tuple[str, str, Any, Any], run: Run | None = None) -> Trace:
 
 
 def test_the_page_shows_the_example() -> None:
-    page = (ROOT / "docs/models.md").read_text()
+    page = (ROOT / "docs/reference/models.md").read_text()
     [code] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     assert code == (ROOT / "docs/examples/lease.py").read_text()
 

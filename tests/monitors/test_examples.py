@@ -65,7 +65,7 @@ def test_second_votes_are_caught(sample: str) -> None:
 
 def test_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.chdir(tmp_path)
-    page = run_page("monitors.md")
+    page = run_page("guides/monitors.md")
     printed = " ".join(capsys.readouterr().out.split())
     for shown in re.findall(r"```text\n(.*?)```", page, re.DOTALL):
         assert " ".join(shown.split()) in printed

@@ -43,7 +43,7 @@ def test_the_example_package(install, capsys) -> None:
     declared = (EXAMPLE / "pyproject.toml").read_text()
     groups = tomllib.loads(declared)["project"]["entry-points"]
     install(groups)
-    assert declared.rpartition("\n\n")[2] in run_page("plugins.md")
+    assert declared.rpartition("\n\n")[2] in run_page("guides/plugins.md")
     printed = " ".join(capsys.readouterr().out.split())
     assert "ann and bob both got ticket 2" in printed and "the next ticket was 3" in printed
     for group, (name,) in groups.items():
@@ -62,7 +62,7 @@ def test_the_example_package(install, capsys) -> None:
         ("checks", "plain", "tracekit_tickets:unique", "analyze lock", "FAMILY.RULE"),
         ("checks", "clock.vector", "tracekit_tickets:unique", "analyze lock", "already taken"),
         ("checks", "a.b", f"{__name__}:FAILING_CHECK", "analyze lock --check a", "test_plugins.py, line"),
-        ("formats", "f", f"{__name__}:FAILING_FORMAT", "analyze docs/plugins.md", "ZeroDivisionError"),
+        ("formats", "f", f"{__name__}:FAILING_FORMAT", "analyze docs/guides/plugins.md", "ZeroDivisionError"),
         ("models", "m", "math:absent", "analyze lock --model m", "AttributeError"),
         ("protocols", "raft", "tracekit_tickets:TICKET_OFFICE", "list protocols", "already taken"),
     ],

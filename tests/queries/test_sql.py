@@ -18,7 +18,7 @@ import tracekit
 from tracekit.cli.main import tracekit_command
 from tracekit.queries import run_query
 
-PAGE = (Path(__file__).parents[2] / "docs/sql.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/guides/sql.md").read_text()
 
 
 def rows(source: Any, query: str) -> list[tuple[Any, ...]]:

@@ -1,4 +1,4 @@
-"""tracekit record: the commands of docs/real-systems.md (shortened), signals, and mistakes."""
+"""tracekit record: the commands of docs/guides/real-systems.md (shortened), signals, and mistakes."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from tracekit.inputs.reading import read_trace
 from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")
-PAGE = (ROOT / "docs/real-systems.md").read_text()
+PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
 ETCD, REDIS, OWN = (line.split() for line in re.findall(r"^    tracekit (.*)$", PAGE, re.MULTILINE))
 SHORT = ("--duration", "300ms", "--timeout", "60s")
 CLIENT = ROOT / "docs/examples/client.py"

@@ -28,7 +28,7 @@ from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 pytestmark = pytest.mark.usefixtures("scratch")
-PAGE = (ROOT / "docs/databases.md").read_text()
+PAGE = (ROOT / "docs/guides/databases.md").read_text()
 SQLITE, POSTGRES, BY_URL = (line.split() for line in re.findall(r"^    tracekit (.*)$", PAGE, re.MULTILINE))
 SHORT = ("--duration", "300ms", "--timeout", "60s", "--clients", 3)
 

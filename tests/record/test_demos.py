@@ -15,7 +15,7 @@ from tracekit.record.demos import NAMES
 @pytest.mark.parametrize("name", NAMES)
 def test_a_story(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     require(name)
-    story = (ROOT / f"docs/stories/{name}.md").read_text()
+    story = (ROOT / f"docs/learn/case-studies/{name}.md").read_text()
     (command,) = re.findall(r"^    tracekit (.*)$", story, re.MULTILINE)
     code, output = tracekit(*command.split()), capsys.readouterr()
     assert code == 0, output.err + output.out

@@ -1,4 +1,4 @@
-"""The OTLP receiver over real sockets, and with the real OpenTelemetry SDK as in docs/formats/spans.md."""
+"""The OTLP receiver over real sockets, and with the real OpenTelemetry SDK as in docs/guides/spans.md."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
     ):
         assert fact in said
     assert analyze(read_trace(output, str(MAPPING))).verdict is Verdict.VIOLATED
-    assert MAPPING.read_text() in (ROOT / "docs/formats/spans.md").read_text("utf-8")
+    assert MAPPING.read_text() in (ROOT / "docs/guides/spans.md").read_text("utf-8")
 
 
 def test_the_shop_is_correct_without_its_cache(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -26,7 +26,7 @@ from tracekit.protocols import Simulation
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind
 
-PAGE = (Path(__file__).parents[2] / "docs/transactional-store.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/guides/simulating.md").read_text()
 X, Y = Span(0, 0), Span(1, 1)
 
 

@@ -6,7 +6,7 @@
 Run it with the Python in which tracekit is installed. `check` prints one line for each thing that is gone or
 narrowed, and exits with 1 if there is any. What was added is no break.
 
-The surface is: the names in ``tracekit.__all__``; the import paths in docs/compatibility.md; the
+The surface is: the names in ``tracekit.__all__``; the import paths in docs/reference/compatibility.md; the
 signatures and public members of these; commands, options and their choices; the names of checks, models, formats,
 protocols, mutants, faults and samples; the keys and values that the JSON result may have.
 """
@@ -26,7 +26,7 @@ from io import StringIO
 from pathlib import Path
 from typing import Any
 
-MANUAL = Path(__file__).parents[2] / "docs/compatibility.md"
+MANUAL = Path(__file__).parents[2] / "docs/reference/compatibility.md"
 LISTS = ("checks", "models", "formats", "protocols", "samples")
 Surface = dict[str, Any]  # a name for each thing that is offered; for a callable, its parameters
 

@@ -1,4 +1,4 @@
-"""The pytest plugin, loaded by its entry point in a project of its own, with all examples of docs/pytest.md."""
+"""The pytest plugin, loaded by its entry point in a project of its own, with all examples of docs/guides/pytest.md."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import tracekit
 
-PAGE = (Path(__file__).parents[2] / "docs/pytest.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/guides/pytest.md").read_text()
 
 UNUSED = """
 import sys

@@ -58,9 +58,9 @@ def consistency() -> Iterable[str]:
 
 def pages() -> Iterable[str]:
     """Every topic that ``tracekit explain`` knows."""
-    from tracekit.inputs.samples import manual, tour
     from tracekit.pages import pages
+    from tracekit.pages.manual import manual
     from tracekit.protocols import protocols
 
-    named = [*checks(), *protocols(), *formats(), *models(), "mapping", "monitor", "errors", *tour(), *manual()]
+    named = [*checks(), *protocols(), *formats(), *models(), "mapping", "monitor", "errors", *manual()]
     return [*named, *pages("anomalies"), *pages("errors")]

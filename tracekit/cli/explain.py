@@ -5,11 +5,9 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Iterable
-from pathlib import Path
 
 import click
 
-import tracekit.pages
 from tracekit.base import shell
 from tracekit.cli import completion
 from tracekit.cli.list_ import NATIVE
@@ -35,18 +33,16 @@ def command(name: str) -> None:
     by runs that keep its rules and runs that break them. manual lists the guides, which open by their names.
     """
     from tracekit.history.models.choice import models
-    from tracekit.inputs.samples import find_page, tour
     from tracekit.pages import pages
+    from tracekit.pages.manual import find_page
     from tracekit.protocols import protocols
     from tracekit.registry import checks, formats
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():
         click.echo(_check_page(name))
-    elif (topic := name.partition(".")[0]) in ("mapping", "monitor", "errors"):
-        click.echo((Path(tracekit.pages.__file__).parent / f"{topic}.md").read_text("utf-8").rstrip())
-    elif name in tour():
-        click.echo(tour()[name].read_text("utf-8").rstrip())
+    elif (topic := name.partition(".")[0]) in ("mapping", "monitor", "errors") and (page := find_page(topic)):
+        click.echo(page.read_text("utf-8").rstrip())
     elif name.upper() in pages("errors"):
         click.echo(f"{name.upper()}: {pages('errors')[name.upper()].summary}")
     elif name in models():  # a workload may be named after the anomaly that it looks for, or after a check
@@ -89,9 +85,10 @@ def _unknown(name: str, known: Iterable[str]) -> TracekitError:
 
 
 def _family_page(family: str) -> str:
+    from tracekit.pages import page_file
     from tracekit.registry import checks
 
-    path = Path(tracekit.pages.__file__).parent / f"{family}.md"
+    path = page_file(family)
     introduction = path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else f"{family}\n"
     members = [check for check in checks().values() if check.family == family]
     listing = "".join(_section(check.name, check.summary) for check in members)

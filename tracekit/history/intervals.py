@@ -33,7 +33,7 @@ class Operation(NamedTuple):
     Attributes
     ----------
     client: who made the call.
-    f, key: the function and the object; None if there is only one object. docs/models.md lists the functions.
+    f, key: the function and the object; None if there is only one object. docs/reference/models.md lists the functions.
     value: the value written or read; ``(old, new)`` for a cas; the micro-operations for a ``txn``.
     start, end: times on one clock, as integers (nanoseconds), floats (seconds) or datetimes. The end is None if the
         call never returned.

@@ -1,6 +1,6 @@
 """Parses a mapping: a TOML file that says how the columns of a JSON Lines, CSV or text log become those of a trace.
 
-``tracekit explain mapping`` describes the language (tracekit/pages/mapping.md).
+``tracekit explain mapping`` describes the language (docs/reference/mapping.md).
 """
 
 from __future__ import annotations

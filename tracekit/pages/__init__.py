@@ -8,6 +8,7 @@ from functools import cache
 from pathlib import Path
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.shipped import shipped
 
 HEADINGS = ("Meaning", "Example", "Needs", "Cannot see", "Cost", "Reference")
 """The parts of every check's page, in this order."""
@@ -27,10 +28,15 @@ class Page:
     parts: Mapping[str, str]
 
 
+def page_file(family: str) -> Path:
+    """The file that describes a family of checks, or the list of "anomalies" or "errors"."""
+    return shipped("docs") / ("reference" if family in ("anomalies", "errors") else "reference/checks") / f"{family}.md"
+
+
 @cache
 def pages(family: str) -> Mapping[str, Page]:
     """The page of every check of a family, by the check's name; empty where the family has no file."""
-    path = Path(__file__).parent / f"{family}.md"
+    path = page_file(family)
     if not path.is_file():
         return {}
     checks = re.split(r"^## ", path.read_text("utf-8"), flags=re.MULTILINE)[1:]
@@ -40,7 +46,7 @@ def pages(family: str) -> Mapping[str, Page]:
 @cache
 def page_names() -> frozenset[str]:
     """The names of all checks that have a page."""
-    files = Path(__file__).parent.glob("*.md")
+    files = (shipped("docs") / "reference/checks").glob("*.md")
     titles = ((path.stem, title.decode()) for path in files for title in re.findall(rb"\n## (\S+)", path.read_bytes()))
     return frozenset(title for family, title in titles if title.startswith(f"{family}."))
 

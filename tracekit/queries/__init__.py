@@ -1,4 +1,4 @@
-"""SQL over one run, through DuckDB. ``views.py`` has the views, ``order.py`` the functions. See docs/sql.md."""
+"""SQL over one run, through DuckDB. ``views.py`` has the views, ``order.py`` the functions. See docs/guides/sql.md."""
 
 from __future__ import annotations
 

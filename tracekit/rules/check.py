@@ -21,7 +21,7 @@ class Check:
     Attributes
     ----------
     name: ``family.property``.
-    run: the function that decides it. ``tracekit/pages/FAMILY.md`` explains what it means.
+    run: the function that decides it. ``docs/reference/checks/FAMILY.md`` explains what it means.
     applies: whether the run has any of the property's events. If not, the check is not applicable and does not run.
     columns: the columns that the check cannot do without. If one is missing, the verdict is unknown and says so.
     measured: the check is shown but does not affect the outcome, unless a claim or `--check` names it.

@@ -221,7 +221,7 @@ def rule(
     decides: Callable[[Execution], bool] = lambda execution: False,
     columns: tuple[str, ...] = (),
 ) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
-    """Registers a rule as a check. ``tracekit/pages/FAMILY.md`` explains what it means.
+    """Registers a rule as a check. ``docs/reference/checks/FAMILY.md`` explains what it means.
 
     Parameters
     ----------

@@ -1,4 +1,4 @@
-"""tracekit in your tests: assertions, and a recording of concurrent calls. See docs/pytest.md.
+"""tracekit in your tests: assertions, and a recording of concurrent calls. See docs/guides/pytest.md.
 
 - ``recording.py`` is what a test holds. ``proxy.py`` wraps a client and writes its calls to a ``journal.py``.
 - ``conventions.py`` interprets those calls as operations of a model; ``stores.py`` helps with Redis and memcached.

@@ -53,7 +53,7 @@ class Recording:
 
     Attributes
     ----------
-    folder: temporary. Every ``*.jsonl`` in it (docs/recording.md) is the log of a process of this run.
+    folder: temporary. Every ``*.jsonl`` in it (docs/guides/recording.md) is the log of a process of this run.
     """
 
     def __init__(self, **settings: Unpack[Settings]) -> None:
@@ -91,7 +91,7 @@ class Recording:
         self._checked_bytes = -1
 
     def wrap(self, client: T, name: str | None = None, /, **methods: str | None) -> T:
-        """Returns a proxy for `client` that records its public methods as operations. docs/pytest.md says how.
+        """Returns a proxy for `client` that records its public methods as operations. docs/guides/pytest.md says how.
 
         All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method that `client` lacks.
 

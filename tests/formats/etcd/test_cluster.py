@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from benchmarks.etcd import Record, entry, frames, state
-from tests.docs.test_docs import shell
 from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, written
+from tests.manual import shell
 from tracekit.analysis import analyze
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -22,7 +22,7 @@ from tracekit.inputs.reading import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 
-PAGE = (DOCS / "formats/etcd.md").read_text("utf-8")
+PAGE = (DOCS / "reference/formats/etcd.md").read_text("utf-8")
 SHOWN = dict(re.findall(r"```console\n\$ (.*?)\n(.*?)```", PAGE, re.DOTALL))
 
 

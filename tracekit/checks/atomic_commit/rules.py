@@ -1,4 +1,4 @@
-"""The rules of atomic commitment. ``tracekit/pages/atomic-commit.md`` explains them.
+"""The rules of atomic commitment. ``docs/reference/checks/atomic-commit.md`` explains them.
 
 They follow Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987: what every
 protocol guarantees (7.3), how long participants are blocked (7.4), and what three-phase commit adds (7.5).

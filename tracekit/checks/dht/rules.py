@@ -1,4 +1,4 @@
-"""The rules of distributed hash tables. ``tracekit/pages/dht.md`` explains them.
+"""The rules of distributed hash tables. ``docs/reference/checks/dht.md`` explains them.
 
 Karger et al. 1997, "Consistent Hashing and Random Trees"; Stoica et al. 2003, "Chord: A Scalable Peer-to-Peer Lookup
 Protocol for Internet Applications"; Zave 2017, "Reasoning about Identifier Spaces: How to Make Chord Correct".

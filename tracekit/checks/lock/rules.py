@@ -1,4 +1,4 @@
-"""The rules of locks, leases and fencing tokens. ``tracekit/pages/lock.md`` explains them."""
+"""The rules of locks, leases and fencing tokens. ``docs/reference/checks/lock.md`` explains them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The rules of Paxos, in the order of Lamport, "Paxos Made Simple", 2001. ``tracekit/pages/paxos.md`` explains them."""
+"""The rules of Paxos, in the order of Lamport, "Paxos Made Simple", 2001.
+
+``docs/reference/checks/paxos.md`` explains them.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The rules of PBFT, in the order of Castro & Liskov 1999 up to 4.3. ``tracekit/pages/pbft.md`` explains them."""
+"""The rules of PBFT, in the order of Castro & Liskov 1999 up to 4.3.
+
+``docs/reference/checks/pbft.md`` explains them.
+"""
 
 from __future__ import annotations
 

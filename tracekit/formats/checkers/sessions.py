@@ -203,5 +203,5 @@ def malformed(at: str, found: str, want: str) -> TracekitError:
     """Returns error TK246: a history that is not line-based is malformed."""
     return TracekitError(
         "TK246", "the history is malformed", at=at, found=found, want=want,
-        help="copy the file again; tracekit explain formats/transactions describes the format",
+        help="copy the file again; tracekit explain transaction-histories describes the format",
     )  # fmt: skip

@@ -1,4 +1,4 @@
-"""The recorder's logs: JSON Lines with the schema's column names, one event per line (docs/recording.md).
+"""The recorder's logs: JSON Lines with the schema's column names, one event per line (docs/guides/recording.md).
 
 The file needs no footer, and a last line that was only partly written is skipped. A line with ``tracekit.version``
 holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing before it is missing.
