@@ -117,16 +117,16 @@ class Byzantine:
 
 def settings(strategies: Mapping[str, type[Strategy]]) -> dict[str, Setting]:
     """The settings that configure Byzantine nodes."""
-    meanings = "; ".join(f"{name}: {_meaning(strategy)}" for name, strategy in strategies.items())
+    meanings = " ".join(f"`{name}` {_meaning(strategy)}." for name, strategy in strategies.items())
     return {
         "byzantine": Setting(
-            "What Byzantine nodes do. drawn: up to f nodes, each with a strategy from the seed, unless faults are "
-            f"named. {meanings}.",
+            "Choose how Byzantine nodes behave. With `drawn`, the seed picks up to f nodes and a strategy for each, "
+            f"unless you name faults with --faults. {meanings}",
             ("drawn", "none", *strategies),
         ),
         "faulty": Setting(
-            "How many nodes are Byzantine where a strategy is named: as many as the protocol tolerates, or one more. "
-            "These are the first nodes.",
+            "When --byzantine names a strategy, apply it to as many nodes as the protocol tolerates (f), or to one "
+            "more (f+1). The lowest-numbered nodes are chosen.",
             ("f", "f+1"),
         ),
     }

@@ -43,6 +43,7 @@ LOGS = ("text", "github")
 
 
 @click.command(
+    short_help="Check recorded runs and explain any violations.",
     epilog="""\b
 Examples:
   tracekit analyze run.parquet
@@ -55,32 +56,46 @@ Examples:
   tracekit analyze run.parquet --never 'count(raft.role == "leader" and up) >= 2'
 
 \b
-Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
-3 none violated and one undecided (or nothing examined), 101 internal error."""
+Exit codes:
+  0    All required checks hold.
+  1    A required check is violated.
+  2    The arguments are wrong, or a file cannot be read or written.
+  3    Nothing is violated, but a required check is UNKNOWN or nothing was examined.
+  101  tracekit hit an internal error.""",
 )
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
 @click.option(
     "--check",
     multiple=True,
     metavar="GLOB",
-    help="Require these checks: raft.*, clock.vector.",
+    help="Require the checks that match this name or glob, such as clock.vector or 'raft.*'. May be repeated. Default: "
+    "the checks that the trace claims to pass, or else the default checks for its events.",
     shell_complete=offer(checks),
 )
-@click.option("--all", is_flag=True, help="Also run checks that are not asked for, or are much work.")
 @click.option(
-    "--never", multiple=True, metavar="EXPR", help="Require that EXPR is false in every possible global state."
+    "--all",
+    is_flag=True,
+    help="Also run optional and expensive checks. This does not change which checks are required.",
+)
+@click.option(
+    "--never",
+    multiple=True,
+    metavar="EXPR",
+    help="Require that EXPR is false in every global state that the run could have passed through. May be repeated. "
+    "See `tracekit explain predicates`.",
 )
 @click.option(
     "--inevitable",
     multiple=True,
     metavar="EXPR",
-    help="Require that every possible ordering of the events passes through a state where EXPR is true.",
+    help="Require that every possible ordering of the events passes through a state where EXPR is true. May be "
+    "repeated.",
 )
 @click.option(
     "--monitor",
     multiple=True,
     metavar="FILE.py",
-    help="Require your own rules and specifications: tracekit explain monitor.",
+    help="Run the monitors in this Python file as required checks. May be repeated. See `tracekit explain monitors`.",
     shell_complete=offer(files=True),
 )
 @click.option(
@@ -88,98 +103,165 @@ Exit codes: 0 all required checks hold, 1 one is violated, 2 unreadable,
     "from_",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="The format of the files, once for each kind of file; infer drafts a mapping. Default: recognised by content.",
+    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
+    "each kind of file. Default: detected from each file's content.",
     shell_complete=offer(formats, files=True),
 )
 @click.option(
     "--model",
     metavar="NAME",
-    help="What the recorded operations work on: kv, queue, cas-register:nil=any.",
+    help="Check client operations against this model of the object, such as kv, queue or cas-register:nil=any. Use "
+    "FILE.py:NAME for your own model. Default: the model that the trace declares, or else a guess based on its "
+    "operations. See `tracekit list models`.",
     shell_complete=offer(models, files=True),
 )
 @click.option(
     "--expect",
-    metavar="MODEL",
-    help="Require this consistency model and all weaker ones: sequential, causal, ...",
+    metavar="MODEL|LEVEL",
+    help="Require a consistency model, such as sequential or causal, along with all the weaker models that it implies. "
+    "Or require an isolation level, such as serializable, whose single check also reports the anomalies of weaker "
+    "levels. No other model or level is then required, unless --check names it.",
     shell_complete=offer(consistency),
 )
 @click.option(
     "--causality",
     type=click.Choice(["sessions", "messages", "both"]),
     default="sessions",
-    show_default=True,
-    help="What orders operations for the causal checks.",
+    help="Choose what orders operations in the causal consistency checks: each client's session, the recorded "
+    "messages, or both. Default: sessions.",
 )
-@click.option("--skew", type=Seconds(), default=0.0, help="How far the clocks of the recorders may differ: 5ms.")
+@click.option(
+    "--skew",
+    type=Seconds(),
+    default=0.0,
+    help="Assume that the clocks of different processes differ by at most this much, such as 5ms. Default: the bounds "
+    "that the trace declares. Without any, the clocks are assumed to agree unless messages show that they do not.",
+)
 @click.option(
     "--budget",
     type=Seconds(),
     default=60.0,
-    help="Work that each search may do, as the time it usually takes. Default: 60s.",
+    help="Limit each search to about this much time, such as 10m. The budget is counted in steps, so the result is the "
+    "same on every machine. A search that runs out is reported as UNKNOWN. Default: 60s.",
 )
 @click.option(
-    "--report", type=click.Path(dir_okay=False), metavar="FILE", help="Also write an interactive HTML report."
+    "--report",
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="Also write an interactive HTML report to this file.",
 )
-@click.option("--report-size", type=float, default=12.0, show_default=True, help="How large the report may be, in MB.")
+@click.option(
+    "--report-size",
+    type=float,
+    default=12.0,
+    metavar="MB",
+    help="Keep the report within about this many megabytes. For a larger run, the report keeps the events around "
+    "violations, elections and faults. Default: 12.",
+)
 @click.option(
     "--assets",
     type=click.Path(file_okay=False),
     metavar="DIR",
-    help="Put the report's style and script there, for servers that forbid them within a page.",
+    help="Write the report's styles and scripts to this folder, for web servers that block inline ones. Default: they "
+    "are embedded in the report.",
 )
 @click.option(
     "--format",
     "outputs",
     multiple=True,
     metavar="NAME[=FILE]",
-    help=f"{', '.join(OUTPUTS)}. May be repeated. Default: text.",
+    help=f"Choose the output format: {', '.join(OUTPUTS)}. NAME=FILE writes to a file instead of standard output, as "
+    "in junit=junit.xml (not for text or github). May be repeated. Default: text.",
     shell_complete=offer(lambda: OUTPUTS),
 )
 @click.option(
     "--join/--separate",
     default=None,
-    help="Treat several files as the logs of one run, or as separate runs. Default: joined if they record "
-    "different processes, and mention each other or are read with your mapping.",
+    help="Treat several files as the logs of one run, or as separate runs. Default: files are joined if they record "
+    "different processes and either mention each other or are read with your mapping.",
 )
-@click.option("--complete", is_flag=True, help="The files hold the whole run: no event is missing.")
+@click.option(
+    "--complete",
+    is_flag=True,
+    help="Declare that the files contain every event of the run, so that an event that is not recorded did not happen.",
+)
 @click.option(
     "--repeats",
     type=click.Choice(["keep", "drop"]),
-    help="Whether equal lines are separate events, or one line that was shipped twice.",
+    help="Treat identical lines as separate events (keep), or as one line that was shipped twice (drop). Default: "
+    "decided from sequence numbers and timestamps. If that is unclear and the verdict depends on it, the verdict is "
+    "UNKNOWN.",
 )
-@click.option("--settle", type=Seconds(), help="How long the run was left idle at its end: 5s.")
+@click.option(
+    "--settle",
+    type=Seconds(),
+    help="Declare that the system was left idle for this long at the end of the run, such as 5s. This lets tracekit "
+    "check liveness properties, such as whether replicas converge.",
+)
 @click.option(
     "--max-memory",
     type=Bytes(),
-    help="Check a run that needs more than this in parts: 2GB. Default: what the machine allows, less a margin.",
+    help="Limit memory use to this size, such as 2GB. A run that needs more is checked in parts. Default: 85% of what "
+    "the machine or container allows.",
 )
 @click.option(
-    "--engine", metavar="NAME", help="Share the work: dask, dask:WORKERS, or dask:tcp://HOST:PORT. Default: local."
+    "--engine",
+    metavar="NAME",
+    help="Choose where the work runs: `local` in this process, `dask` or `dask:WORKERS` on workers started on this "
+    "machine, or `dask:tcp://HOST:PORT` on an existing Dask cluster. Default: local.",
 )
-@click.option("--scratch", metavar="DIR", help="Where parts are kept for a while: a folder, or s3://BUCKET/FOLDER.")
+@click.option(
+    "--scratch",
+    metavar="DIR",
+    help="Store the parts of a large run in this folder, or in s3://BUCKET/FOLDER. They are removed at the end. "
+    "Default: the system's temporary folder.",
+)
 @click.option(
     "--horizon",
     type=int,
     metavar="EVENTS",
-    help="How many recent events one window hands on to the next. Default: 5000.",
+    help="When a large or growing run is checked in time windows, carry this many recent events over from each window "
+    "to the next. Default: 5000.",
 )
-@click.option("--follow", is_flag=True, help="Check logs while they grow, until they end or Ctrl-C.")
+@click.option(
+    "--follow",
+    is_flag=True,
+    help="Check logs as they grow, and print violations as they are found. Stops when the logs end or you "
+    "press Ctrl-C.",
+)
 @click.option(
     "--state",
     type=click.Path(dir_okay=False),
-    help="Where --follow saves its progress, to resume after a kill. Default: a file in ~/.local/state/tracekit.",
+    help="Save the progress of --follow in this file, so that the same command can resume after it is killed. Default: "
+    "a file in ~/.local/state/tracekit.",
 )
-@click.option("--baseline", type=click.Path(dir_okay=False), help="Accept the known violations in this file.")
-@click.option("--update-baseline", is_flag=True, help="Add all violations to the baseline; remove those that are gone.")
+@click.option(
+    "--baseline",
+    type=click.Path(dir_okay=False),
+    help="Accept the known violations listed in this file, so that they do not affect the exit code. See `tracekit "
+    "explain ci`.",
+)
+@click.option(
+    "--update-baseline",
+    is_flag=True,
+    help="Add all current violations to the baseline, and remove the entries whose check holds again. Creates the file "
+    "if it does not exist.",
+)
 @click.option(
     "--config",
     "config_file",
     type=click.Path(dir_okay=False),
-    help="Default: the nearest tracekit.toml, or [tool.tracekit] in pyproject.toml.",
+    help="Read settings from this configuration file, and allow it to name Python files to run. Default: the nearest "
+    "tracekit.toml, or pyproject.toml with a [tool.tracekit] table.",
 )
-@click.option("--no-config", is_flag=True, help="Do not look for a file with settings.")
+@click.option("--no-config", is_flag=True, help="Do not look for a configuration file.")
 @colour_option
-@click.option("-v", "--verbose", is_flag=True, help="Show every check, and more violations.")
+@click.option(
+    "-v",
+    "--verbose",
+    is_flag=True,
+    help="Show every check, measurement and assumption, and more violations of each check.",
+)
 def command(
     traces: tuple[str, ...],
     report: str | None,
@@ -199,12 +281,13 @@ def command(
     verbose: bool,
     **settings: Any,
 ) -> int:
-    """Check recorded executions and show the events that decide.
+    """Check recorded runs, and show the events behind each violation.
 
-    TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. For a named file of no
-    known format (tracekit list formats), a mapping is drafted. Which checks are required: those that --check names;
-    else those that the trace claims; else the defaults. The others are measured and shown.
-    """  # fmt: skip
+    TRACE is a file, a folder, an archive, a glob, s3://BUCKET/PATH, or - for standard input. If you name a file whose
+    format is not in `tracekit list formats`, tracekit drafts a mapping for it.
+
+    Only required checks decide the verdict and the exit code. Other checks are measured, and never fail a run.
+    """
     elapsed = stopwatch()
     from tracekit.analysis import NOT_CHECKED
     from tracekit.ci.log import describe_run, summarize
@@ -236,7 +319,7 @@ def command(
             _log(summarize(outcome, style, verbose, width(), "--report, without --follow", elapsed()), shown)
         return outcome.exit_code
     if state:
-        raise TracekitError("TK346", "only --follow saves its progress", at="--state", help="add --follow")
+        raise TracekitError("TK346", "--state requires --follow", at="--state", help="add --follow")
     sources = find_files(traces)
     _validate_outputs(sources.on_disk, config, known, report, [file for _, file in files])
     avoid_pandas_import()
@@ -252,7 +335,7 @@ def command(
     for note in (*inputs.notes, *(f"note: {note}" for note in unmatched)):
         _warn(clean(note))
     if alone := unjoined_logs(runs, config):
-        _warn(f"note: {len(alone)} logs of one process each are checked apart. If they are one run, add --join")
+        _warn(f"note: {len(alone)} single-process logs are checked separately. If they are one run, add --join")
     for error in inputs.errors.values():
         _warn(str(error))
     checked, pages, arguments, among = [], [], [], len(runs) + len(inputs.errors)
@@ -320,11 +403,13 @@ def _destinations(outputs: Iterable[str]) -> tuple[str, list[tuple[str, str]]]:
         name, to_file, file = output.partition("=")
         at = f"--format {output}"
         if name not in OUTPUTS:
-            raise TracekitError("TK345", f"there is no output format {name}", at=at, want=", ".join(OUTPUTS))
+            raise TracekitError("TK345", f"unknown output format {name}", at=at, want=", ".join(OUTPUTS))
         if to_file and name in LOGS:
-            raise TracekitError("TK345", f"{name} goes to standard output", at=at, want=f"--format {name}")
+            raise TracekitError(
+                "TK345", f"the {name} format can only go to standard output", at=at, want=f"--format {name}"
+            )
         if to_file and not file:
-            raise TracekitError("TK345", "the file's name is missing", at=at, want=f"--format {name}=FILE")
+            raise TracekitError("TK345", "the file name is missing", at=at, want=f"--format {name}=FILE")
         if file:
             files.append((name, file))
         else:
@@ -350,7 +435,9 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
 def _baseline(file: str | None, update: bool) -> Baseline | None:
     if not file:
         if update:
-            raise TracekitError("TK344", "no baseline is named", at="--update-baseline", help="add --baseline FILE")
+            raise TracekitError(
+                "TK344", "no baseline file was given", at="--update-baseline", help="add --baseline FILE"
+            )
         return None
     from tracekit.ci.baseline import read_baseline
 
@@ -372,9 +459,11 @@ def _validate_outputs(
     for k, (option, file) in enumerate(writes):
         writable(file, option)
         if any(same_file(file, source) for source in reads if source):
-            raise TracekitError("TK305", "the report would overwrite what is read", at=option, found=file, help=hint)
+            raise TracekitError("TK305", "the report would overwrite an input file", at=option, found=file, help=hint)
         if any(same_file(file, other) for _, other in writes[:k]):
-            raise TracekitError("TK345", "two outputs have the same file", at=option, found=file, help=hint)
+            raise TracekitError(
+                "TK345", "two outputs would be written to the same file", at=option, found=file, help=hint
+            )
 
 
 def _log(text: str, shown: str) -> None:
@@ -403,7 +492,7 @@ def _print(outcome: Outcome, shown: str) -> None:
         try:
             append_summary(outcome, Path(summary))
         except OSError as error:
-            _warn(f"note: the step summary cannot be written: {error}")
+            _warn(f"note: cannot write the step summary: {error}")
 
 
 def _write(outcome: Outcome, name: str, path: str) -> None:

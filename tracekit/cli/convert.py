@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 @click.command(
-    short_help="Convert logs into another format; join those of processes.",
+    short_help="Convert logs to another format, or draft a mapping.",
     epilog="""\b
 Examples:
   tracekit convert n1.jsonl n2.jsonl n3.jsonl -o run.parquet
@@ -34,26 +34,48 @@ Examples:
   tracekit convert run.parquet --where '3 <= time < 3.1' -o window.dot""",
 )
 @click.argument("sources", metavar="IN...", nargs=-1, required=True, shell_complete=offer(files=True))
-@click.option("-o", "--output", metavar="OUT", type=click.Path(dir_okay=False), default="", help="The file to write.")
-@click.option("--infer", is_flag=True, help="Only draft a mapping for the inputs, and print it.")
+@click.option(
+    "-o",
+    "--output",
+    metavar="OUT",
+    type=click.Path(dir_okay=False),
+    default="",
+    help="Write to this file. Required unless you use --infer.",
+)
+@click.option(
+    "--infer",
+    is_flag=True,
+    help="Draft a mapping for the inputs and print it to standard output, instead of converting them.",
+)
 @click.option(
     "--from",
     "format_names",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="The inputs' format, a mapping file, or infer; else recognised by content. Once for each kind of input.",
+    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
+    "each kind of file. Default: detected from each file's content.",
     shell_complete=offer(formats, files=True),
 )
 @click.option(
     "--to",
     "target",
     metavar="FORMAT",
-    help="parquet, tracekit-jsonl, tracekit-csv, shiviz, perfetto, otlp-json, jepsen-edn, graphml, dot or mermaid; "
-    "else by OUT's ending.",
+    help="Write this format: parquet, tracekit-jsonl, tracekit-csv, shiviz, perfetto, otlp-json, jepsen-edn, graphml, "
+    "dot or mermaid. Default: chosen by the extension of OUT.",
     shell_complete=offer(exports),
 )
-@click.option("--where", metavar="EXPR", help="For diagrams: only these events, as in tracekit show.")
-@click.option("--around", metavar="EVENT", help="For diagrams: only this event with its nearest causes and effects.")
+@click.option(
+    "--where",
+    metavar="EXPR",
+    help="Export only the events that match EXPR, such as '3 <= time < 4'. Works with mermaid, dot, graphml and "
+    "perfetto.",
+)
+@click.option(
+    "--around",
+    metavar="EVENT",
+    help="Export only this event, such as n1:203, with its nearest causes and effects. Works with the same formats as "
+    "--where.",
+)
 def command(
     sources: tuple[str, ...],
     output: str,
@@ -63,7 +85,10 @@ def command(
     where: str | None,
     around: str | None,
 ) -> None:
-    """Convert logs into another format. Several inputs are joined as the logs of one run."""
+    """Convert logs to another format, or draft a mapping for them.
+
+    Several inputs are joined as the logs of one run. The command prints what the output format cannot store.
+    """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
 
@@ -77,9 +102,12 @@ def command(
         raise click.UsageError("--around and --where cannot be combined")
     if (where or around) and export.window is None:
         raise TracekitError(
-            "TK304", f"{export.name} holds whole runs only", at="--where" if where else "--around",
-            want="--to mermaid, dot, graphml or perfetto", help="a part of a run may show false violations",
-        )  # fmt: skip
+            "TK304",
+            f"{export.name} can only store a complete run",
+            at="--where" if where else "--around",
+            want="--to mermaid, dot, graphml or perfetto",
+            help="checking only part of a run can report false violations",
+        )
     trace = read_one(sources, format_names, output)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.mappings.guessing import with_open_questions
@@ -87,7 +115,7 @@ def command(
         trace, questions = with_open_questions(trace)
         for question in questions:
             click.echo(clean(f"open question: {question}"), err=True)
-    events = f"{count(len(trace), 'event')} of {count(len(trace.processes), 'process')}"
+    events = f"{count(len(trace), 'event')} from {count(len(trace.processes), 'process')}"
     with status(f"writing {output}"):
         if export.window is not None and (where or around):
             rows = _window(trace, where or "", around)
@@ -113,11 +141,11 @@ def _print_draft(sources: tuple[str, ...]) -> None:
         raise error
     write_for_programs()
     click.echo(draft_for(files.paths).text, nl=False)
-    click.echo("note: this mapping is a guess. Read it before you rely on a verdict.", err=True)
+    click.echo("note: this mapping is a guess. Review it before you rely on a verdict.", err=True)
     name, first = next(iter(files.paths.items()))
     if first.is_file() and (known := own_reader(first, head_of(first))):
         click.echo(
-            clean(f"note: {name} needs no mapping: tracekit reads it as {known.name}, without --from."), err=True
+            clean(f"note: {name} needs no mapping. Without --from, tracekit reads it as {known.name}."), err=True
         )
 
 
@@ -135,7 +163,7 @@ def _window(trace: Trace, where: str, around: str | None) -> Rows:
         return np.array(neighbourhood(execution, row_of(execution, around)), np.int64)
     rows, unseen = events_where(trace, where)
     if not len(rows):
-        raise TracekitError("TK242", "no event is in the window", at="--where", found="\n".join((where, *unseen)))
+        raise TracekitError("TK242", "no event matches the expression", at="--where", found="\n".join((where, *unseen)))
     return rows
 
 
@@ -147,14 +175,16 @@ def _export(output: str, target: str | None) -> Export:
     if target is not None:
         if target not in known:
             near = nearest(target, known)
-            raise TracekitError(
-                "TK304", f"no format that can be written is named {target}", at="--to", want=", ".join(near or known)
-            )
+            raise TracekitError("TK304", f"unknown output format {target}", at="--to", want=", ".join(near or known))
         return known[target]
     for export in known.values():
         if output.lower().endswith(export.endings):
             return export
     endings = "; ".join(f"{', '.join(e.endings)} for {e.name}" for e in known.values())
     raise TracekitError(
-        "TK304", "the output's name does not tell its format", at=output, want=endings, help="or say it: --to parquet"
+        "TK304",
+        "cannot tell the output format from the file name",
+        at=output,
+        want=endings,
+        help="use one of these extensions, or name the format, as in --to parquet",
     )

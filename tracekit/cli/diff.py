@@ -18,7 +18,7 @@ SHOWN_PROCESSES = 12
 
 
 @click.command(
-    short_help="Where two runs part: their common beginning, and what each process did next.",
+    short_help="Show where two runs diverge.",
     epilog="""\b
 Examples:
   tracekit diff good.parquet bad.parquet
@@ -26,12 +26,17 @@ Examples:
 )
 @click.argument("one", metavar="TRACE", shell_complete=offer(files=True))
 @click.argument("other", metavar="TRACE", shell_complete=offer(files=True))
-@click.option("--report", type=click.Path(dir_okay=False), metavar="FILE", help="Also write an HTML page of both runs.")
+@click.option(
+    "--report",
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="Also write an HTML report of both runs to this file.",
+)
 def command(one: str, other: str, report: str | None) -> int:
-    """Show the state up to which two runs went the same way, and what each process did next in either.
+    """Show where two runs diverge, and what each process did next in each run.
 
-    Events are the same if they say the same, whenever they happened. The state is one that both runs went through: no
-    event is in it without its causes.
+    Events are compared by their content, not by their times. The common prefix is a consistent cut of both runs, so it
+    includes the causes of all its events.
     """
     from tracekit.execution import Execution
     from tracekit.report.divergence import Divergence
@@ -60,8 +65,8 @@ def _text(divergence: Divergence) -> str:
     lines += wrapped(clean(divergence.explanation), width())
     forks = sorted((fork for fork in divergence.forks if any(fork.following)), key=lambda fork: fork.inherited)
     for fork in forks[:SHOWN_PROCESSES] if divergence.total else ():
-        last = f", the last: {_event(fork.last)}" if fork.last else ""
-        lines += ["", f"  {fork.process} did {count(fork.common, 'event')}{last}"]
+        last = f", ending with: {_event(fork.last)}" if fork.last else ""
+        lines += ["", f"  {fork.process} has {count(fork.common, 'event')} in common{last}"]
         lines += [f"    {name}: {_event(event)}" for name, event in zip(divergence.names, fork.following, strict=True)]
         lines += ["    (a message that was sent after the runs had diverged)"] if fork.inherited else []
     if divergence.total and len(forks) > SHOWN_PROCESSES:

@@ -53,16 +53,16 @@ def refuse(at: str, summary: str, advice: str) -> TracekitError:
 def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[str]:
     """The logs that the arguments mean, each once. others: by name, the options that cannot be used with --follow."""
     for option in filter(others.get, others):
-        advice = "leave it out, or analyze the logs without --follow when they have ended"
+        advice = "remove it, or analyze the logs without --follow once they are complete"
         raise refuse(option, f"{option} cannot be used with --follow", advice)
     names: dict[str, str] = {}
     for argument in arguments:
         is_glob = glob.escape(argument) != argument and not os.path.lexists(argument)
         if argument.startswith(S3):
-            raise refuse(argument, "only local files can be followed", "leave out --follow")
+            raise refuse(argument, "only local files can be followed", "remove --follow")
         matches = sorted(glob.glob(argument, recursive=True)) if is_glob else [argument]  # noqa: PTH207
         if not matches:
-            advice = "name the logs themselves, so that tracekit can wait for them"
+            advice = "name each log explicitly, so that tracekit can wait for them"
             raise TracekitError("TK343", "no file matches this pattern", at=argument, help=advice)
         for name in matches:
             if os.path.isdir(name):  # noqa: PTH112 (it never raises)
@@ -76,8 +76,8 @@ def _refuse_rotated(names: Iterable[str]) -> None:
     """The next rotation would move the lines of one followed file into another, so they would be read twice."""
     for log in filter(has_live_file, named_alike({name: Path(name) for name in names})):
         *older, live = log.files
-        advice = f"name only {live}; its next rotations are followed. Without --follow, all its files are read"
-        raise refuse(older[0], f"this looks like an older file of {live}", advice)
+        advice = f"name only {live}, which is followed across rotations. To read the older files too, remove --follow"
+        raise refuse(older[0], f"this looks like a rotated file of {live}", advice)
 
 
 @dataclass
@@ -144,7 +144,7 @@ def _gist(status: Status) -> object:
 
 
 def describe_status(status: Status) -> str:
-    """``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s, and 310 events wait for it``."""
+    """``following: 9 events, no violations; n2.jsonl has been silent for 12 s, and 310 310 events are waiting for it``."""
     violations = count(status.violations, "violation") if status.violations else "no violations"
     parts = [f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, {violations}"]
     if status.missing:
@@ -153,7 +153,7 @@ def describe_status(status: Status) -> str:
         names = sorted(status.silent, key=lambda name: -status.holding_back.get(name, 0))
         is_one, waiting = len(names) == 1, status.holding_back.get(names[0])
         part = f"{_some(names)} {'has' if is_one else 'have'} been silent for {min(status.silent.values()):,.0f} s"
-        held = f", and {count(waiting, 'event')} {'waits' if waiting == 1 else 'wait'} for " if waiting else ""
+        held = f", and {count(waiting, 'event')} {'is' if waiting == 1 else 'are'} waiting for " if waiting else ""
         parts.append(part + held + ("" if not waiting else "it" if is_one else names[0]))
     return "; ".join(parts)
 
@@ -227,7 +227,7 @@ def _open_state(
         return None if pipes else StateFile(default_path(task), task)
     except (OSError, TracekitError) as error:
         why = error.summary if isinstance(error, TracekitError) else f"{error.filename}: {error.strerror}"
-        terminal.note(f"this run cannot be resumed after a kill ({why}). To make it so, add --state FILE")
+        terminal.note(f"cannot save progress ({why}). To be able to resume after a kill, add --state FILE")
         return None
 
 
@@ -243,7 +243,7 @@ def _resume(
             raise
         saved, note = None, f"starting from the beginning, because {error.summary}"
     if saved and not is_named and (gone := [log.name for log in saved.logs if not _can_resume(log)]):
-        saved, note = None, f"starting from the beginning, because {gone[0]} no longer has the lines of an earlier run"
+        saved, note = None, f"starting from the beginning, because {gone[0]} no longer has the lines read last time"
     if file and saved:
         for log, name in zip(saved.logs, names, strict=True):
             log.name, log.has_more, log.has_ended = name, True, False

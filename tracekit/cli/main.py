@@ -56,9 +56,9 @@ class Commands(click.Group):
             near = nearest(name, self.list_commands(ctx))
             raise TracekitError(
                 "TK300",
-                f"there is no command {name}",
+                f"unknown command {name}",
                 want=", ".join(near or self.list_commands(ctx)),
-                help=f"{ctx.command_path} --help shows all of them",
+                help=f"{ctx.command_path} --help lists all commands",
             )
         return super().resolve_command(ctx, args)
 
@@ -90,16 +90,16 @@ Examples:
   tracekit analyze run.parquet --report report.html
 
 \b
-Exit codes of analyze: 0 required checks hold, 1 one is violated,
-2 bad usage or unreadable input, 3 unknown (never a pass), 101 internal error.
+To enable tab completion in bash (for zsh, use zsh_source):
+  eval "$(_TRACEKIT_COMPLETE=bash_source tracekit)"
+In fish:
+  _TRACEKIT_COMPLETE=fish_source tracekit | source
 
-\b
-Names complete in your shell after: eval "$(_TRACEKIT_COMPLETE=bash_source tracekit)"
-(zsh_source, fish_source).""",
+Run `tracekit COMMAND --help` for a command's options and exit codes, or `tracekit explain` for the manual.""",
 )
 @click.version_option(TOOL.partition(" ")[2], prog_name="tracekit")
 def tracekit_command() -> None:
-    """Was this run correct? Checks recorded executions of distributed systems, and shows the few events that decide."""
+    """Check whether a recorded run of a distributed system was correct, and if it was not, show why."""
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -120,7 +120,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         error.show()
         sys.exit(EXIT_USAGE)
     except (click.exceptions.Abort, KeyboardInterrupt):
-        _fail("interrupted: nothing was decided", 130)
+        _fail("interrupted before a verdict was reached", 130)
     except Exception as error:
         if is_lack_of_memory(error):
             _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
@@ -161,9 +161,9 @@ def _describe_bug(error: Exception) -> str:
     frame: Any = traceback.extract_tb(error.__traceback__)[-1]
     broken = TracekitError(
         "TK900",
-        "internal error: this is a bug of tracekit, not of your trace",
+        "internal error: this is a bug in tracekit, not a problem with your trace",
         at=f"{frame.filename}:{frame.lineno}",
         found=f"{type(error).__name__}: {error}",
-        help=f"please report it with {kept}",
+        help=f"please report it, and include {kept}",
     )
     return str(broken)

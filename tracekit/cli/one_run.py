@@ -64,7 +64,7 @@ def read_with_settings(
         paths.extend(files.paths)
         if output and any(same_file(file, output) for file in (str(config.path), *config.settings(*paths).files)):
             hint = "write to another file"
-            raise TracekitError("TK305", "the output would overwrite what is read", at=output, help=hint)
+            raise TracekitError("TK305", "the output would overwrite an input file", at=output, help=hint)
         join = {"join": True} if joining.given["join"] else {}
         return read_runs(files, replace(config, given={**config.given, **join}), read, **more)
 

@@ -25,29 +25,55 @@ SHOWN_PROCESSES = 40
 
 
 @click.command(
-    short_help="Look at a run: an overview, one event, or a possible state.",
+    short_help="Inspect a run, its events, or its possible states.",
     epilog="""\b
 Examples:
   tracekit show run.parquet
-  tracekit show run.parquet --around n1:203           the event with its causes and effects
+  tracekit show run.parquet --around n1:203           # the event with its causes and effects
   tracekit show run.parquet --around n1.log:912
-  tracekit show history.edn --why history.edn:19      why this response is allowed
+  tracekit show history.edn --why history.edn:19      # why this response is allowed
   tracekit show run.parquet --where 'raft.role == "leader"'
   tracekit show run.parquet --where 'process == "n2" and 3 <= time < 4'
   tracekit show run.parquet --possibly 'count(raft.role == "leader" and up) >= 2'
   tracekit show run.parquet --browser
 
 \b
-Exit codes: 0 shown, 2 unreadable input, 3 --possibly undecided, or --why has no explanation.""",
+Exit codes:
+  0  The command succeeded.
+  2  The arguments are wrong, or the input cannot be read.
+  3  --possibly could not decide, or --why found no explanation.""",
 )
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
-@click.option("--around", metavar="EVENT", help="Show an event's nearest causes and effects: n1:203, or n1.log:912.")
 @click.option(
-    "--why", metavar="EVENT", help="Explain why a client's response is allowed, or show the rule that it breaks."
+    "--around",
+    metavar="EVENT",
+    help="Show this event with its nearest causes and effects. Name it as PROCESS:SEQ (n1:203) or FILE:LINE "
+    "(n1.log:912).",
 )
-@click.option("--where", metavar="EXPR", help="List events by their fields, process, kind, seq, or time in seconds.")
-@click.option("--possibly", "expression", metavar="EXPR", help="Find a global state in which EXPR is true.")
-@click.option("--browser", is_flag=True, help="Serve the interactive report on 127.0.0.1 and open it, until Ctrl-C.")
+@click.option(
+    "--why",
+    metavar="EVENT",
+    help="Explain why the response to a client's operation is allowed, or show the rule that it breaks. Name the event "
+    "as for --around.",
+)
+@click.option(
+    "--where",
+    metavar="EXPR",
+    help="List the events that match EXPR. The expression can use any field, as well as process, kind, seq and time "
+    "(in seconds).",
+)
+@click.option(
+    "--possibly",
+    "expression",
+    metavar="EXPR",
+    help="Look for a global state that the run could have passed through and in which EXPR is true. See `tracekit "
+    "explain predicates`.",
+)
+@click.option(
+    "--browser",
+    is_flag=True,
+    help="Serve the interactive report on 127.0.0.1 and open it in a browser. Press Ctrl-C to stop the server.",
+)
 @run_options
 def command(
     traces: tuple[str, ...],
@@ -58,10 +84,12 @@ def command(
     browser: bool,
     **settings: Any,
 ) -> int:
-    """Look at a recorded run: an overview, some events, one with its causes and effects, why a response is allowed, or
-    a state that the run may have been in. Several files are the logs of one run.
+    """Inspect a recorded run. Without options, print an overview.
 
-    --why takes the options of analyze, and reads tracekit.toml. --possibly takes --skew and --budget.
+    Several files are joined as the logs of one run.
+
+    The options from --check onward are those of `tracekit analyze`. All of them except --from, --skew and --budget
+    require --why. Only --why reads the configuration file.
     """
     from tracekit.execution import Execution, Options
     from tracekit.order.predicates import possibly
@@ -75,7 +103,7 @@ def command(
             raise click.UsageError("--why cannot be combined with --around, --where, --possibly or --browser")
         return _explain(traces, why, settings)
     if unused := [option for option in given_options(settings) if option not in ("--from", "--skew", "--budget")]:
-        raise click.UsageError(f"{unused[0]} needs --why")
+        raise click.UsageError(f"{unused[0]} requires --why")
     skew, budget = settings["skew"], settings["budget"]
     execution = Execution(read_one(traces, settings["from_"]), Options(skew_ns=round(skew * 1e9)))
     if browser:
@@ -162,12 +190,12 @@ def _matching_events(execution: Execution, expression: str) -> str:
     trace = execution.trace
     rows, unseen = events_where(trace, expression)
     if not len(rows):
-        return clean("\n".join(["no event", *unseen]), lines=True)
+        return clean("\n".join(["no event matches", *unseen]), lines=True)
     names = [trace.processes[code] for code in sorted(set(trace.process[rows].tolist()))]
     many = (
         [*names[:SHOWN_PROCESSES], f"{len(names) - SHOWN_PROCESSES:,} more"] if len(names) > SHOWN_PROCESSES else names
     )
-    return f"{listing(execution, rows)}\n\n{count(len(rows), 'event')} of {clean(listed(many))}"
+    return f"{listing(execution, rows)}\n\n{count(len(rows), 'event')} from {clean(listed(many))}"
 
 
 def _state(execution: Execution, expression: str, found: Detection) -> str:
@@ -180,7 +208,7 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
     if found.answer is None:
         lines += [f"UNKNOWN       {found.reason}"]
     elif not found.answer:
-        lines += ["IMPOSSIBLE    this was never true, in whatever order the events happened"]
+        lines += ["IMPOSSIBLE    this is never true, in any possible ordering of the events"]
         lines += [f"              {found.reason}"] if found.reason else []
     else:
         lines += ["POSSIBLE      the run may have been in this state"]
@@ -224,7 +252,7 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
         f"the trace has no event {event}",
         at=option,
         want=want,
-        help="name an event by process:seq, or by the file:line that it came from",
+        help="name an event by process:seq, or by the file:line it came from",
     )
 
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 @click.command(
-    short_help="Write the smallest excerpt of a run that shows the same violation.",
+    short_help="Shrink a run to a minimal excerpt with the same violation.",
     epilog="""\b
 Examples:
   tracekit shrink run.parquet -o small.jsonl
@@ -26,7 +26,9 @@ Examples:
   tracekit shrink history.edn --expect snapshot --anonymize -o report.jsonl
 
 \b
-Exit codes: 0 written, 2 unreadable input, or no violation to keep.""",
+Exit codes:
+  0  The excerpt was written.
+  2  The arguments are wrong, the input cannot be read, or the run has no violation.""",
 )
 @click.argument("traces", nargs=-1, required=True, metavar="TRACE...", shell_complete=offer(files=True))
 @click.option(
@@ -34,15 +36,20 @@ Exit codes: 0 written, 2 unreadable input, or no violation to keep.""",
     "--output",
     required=True,
     type=click.Path(dir_okay=False),
-    help="The file to write: .jsonl, .parquet or .csv.",
+    help="Write the excerpt to this file, which must end in .jsonl, .parquet or .csv.",
 )
-@click.option("--anonymize", is_flag=True, help="Replace names, keys and values, and drop all unknown columns.")
+@click.option(
+    "--anonymize",
+    is_flag=True,
+    help="Replace names, keys and values, and drop all columns that tracekit does not know. Read the excerpt before "
+    "you publish it.",
+)
 @run_options
 def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: Any) -> None:
-    """Write the smallest excerpt of a run that still shows its first violation, for a bug report or a test.
+    """Shrink a run to a minimal excerpt that still shows its first violation, for a bug report or a test.
 
-    Several files are the logs of one run. --check chooses the violation, and --budget also bounds the shrinking.
-    Ctrl-C during the shrinking writes the smallest excerpt so far.
+    Several files are joined as the logs of one run. Use --check to choose another violation. --budget also limits the
+    shrinking itself. If you press Ctrl-C while it shrinks, tracekit writes the smallest excerpt found so far.
     """
     from tracekit.execution import Execution
     from tracekit.shrinking.excerpt import excerpt_of, format_of
@@ -60,15 +67,15 @@ def _summary(excerpt: Excerpt, output: str) -> str:
     violation = excerpt.violation
     sentences = [violation.summary, *([violation.cause.summary] if violation.cause else [])]
     notes = [
-        "The excerpt proves the violation, whatever was left out."
+        "The excerpt proves the violation, regardless of what was left out."
         if excerpt.proves
-        else "The violation may rest on the absence of events, so only the original run proves it.",
+        else "The violation may depend on the absence of events, so only the original run proves it.",
         *excerpt.notes,
     ]
     if not excerpt.minimal:
-        notes.append("Shrinking stopped early. To go on, shrink the excerpt again, or give a larger --budget.")
+        notes.append("Shrinking stopped early. To continue, shrink the excerpt again, or raise --budget.")
     if excerpt.needs:
-        notes.append("A recording cannot carry Python code, so pass that on together with the excerpt.")
+        notes.append("The excerpt does not include your Python code, so share that code along with it.")
     return "\n".join(
         [
             clean(

@@ -38,7 +38,7 @@ class Protocols(click.Group):
             near = nearest(name, known)
             raise TracekitError(
                 "TK401",
-                f"no protocol is named {name}",
+                f"unknown protocol {name}",
                 want=", ".join(near or known),
                 help="tracekit list protocols shows all of them",
             )
@@ -55,10 +55,10 @@ Examples:
   tracekit simulate raft --faults none --operations 100 -o calm.parquet
   tracekit simulate raft --mutant commit-older-term --runs 50 -o figure8.parquet
 
-tracekit simulate PROTOCOL --help shows what each one takes: its faults, mutants and settings.""",
+Run `tracekit simulate PROTOCOL --help` for a protocol's options, faults and mutants.""",
 )
 def command() -> None:
-    """Run a reference protocol, simulated or as real processes, and record its trace."""
+    """Run a reference protocol, in a simulator or as real processes, and record its trace."""
 
 
 def _command(protocol: Protocol) -> click.Command:
@@ -68,61 +68,67 @@ def _command(protocol: Protocol) -> click.Command:
             ["--nodes"],
             type=click.IntRange(1, 1000),
             default=protocol.default_nodes,
-            show_default=True,
-            help=f"Processes that run the protocol, {protocol.minimum_nodes} or more.",
+            metavar="N",
+            help=f"Run the protocol on this many nodes (at least {protocol.minimum_nodes}). "
+            f"Default: {protocol.default_nodes}.",
         ),
         click.Option(
-            ["--seed"], type=click.IntRange(0), default=0, show_default=True, help="The same seed makes the same trace."
+            ["--seed"], type=click.IntRange(0), default=0, metavar="N",
+            help="Use this random seed. In the simulator, the same seed always gives the same trace. Default: 0.",
         ),
         click.Option(
             ["--network"],
             type=click.Choice(["sync", "async", "partial-sync"]),
             default=protocol.networks[0],
-            show_default=True,
-            help="Delays have a bound; have none; or have one from an unknown time on."
-            + ("" if len(protocol.networks) > 2 else f" The protocol rests on {' or '.join(protocol.networks)}."),
+            help="Choose whether message delays are bounded (sync), unbounded (async), or bounded only after an "
+            "unknown time (partial-sync)."
+            + ("" if len(protocol.networks) > 2 else f" The protocol assumes {' or '.join(protocol.networks)}.")
+            + f" Default: {protocol.networks[0]}.",
         ),
         click.Option(
             ["--faults"],
             metavar="NAMES|FILE",
-            help="Comma-separated; or none; or a schedule, FILE.toml. Default: nemesis, which draws some of those "
-            "tolerated from the seed.",
+            help="Inject these faults. Give a comma-separated list of names, `none`, or a schedule in FILE.toml. "
+            "Default: nemesis, which uses the seed to pick some of the faults that the protocol tolerates.",
             shell_complete=offer(lambda: [*protocol.faults, *protocol.other_faults], files=True),
         ),
         click.Option(
-            ["--mutant"], metavar="NAME", help="Run with a named bug.",
+            ["--mutant"], metavar="NAME", help="Run a mutant, which is the protocol with one deliberate bug.",
             shell_complete=offer(lambda: [mutant.name for mutant in protocol.mutants]),
         ),
         click.Option(
-            ["--clients"], type=click.IntRange(0), default=4, show_default=True, help="Client processes."
+            ["--clients"], type=click.IntRange(0), default=4, metavar="N", help="Run this many clients. Default: 4."
         ),
         click.Option(
             ["--operations"],
             type=click.IntRange(0),
             default=1000,
-            show_default=True,
-            help="Operations of all clients together.",
+            metavar="N",
+            help="Run this many operations in total, across all clients. Default: 1000.",
         ),
         click.Option(
             ["--runs"],
             type=click.IntRange(1),
-            help="Analyse so many runs, each with the next seed, and stop at the first that does not hold.",
+            metavar="N",
+            help="Simulate and analyze up to this many runs with consecutive seeds, and stop at the first one that "
+            "does not hold. Only the last run is written. Default: one run, which is not analyzed.",
         ),
         click.Option(
-            ["-o", "--output"], type=click.Path(dir_okay=False), required=True, help="The Parquet file to write."
+            ["-o", "--output"], type=click.Path(dir_okay=False), required=True,
+            help="Write the trace to this file, which must end in .parquet.",
         ),
     ]  # fmt: skip
     if len(protocol.transports) > 1:
         help_text = (
-            "In the simulator; or as one operating-system process a node over TCP on this machine, where a seed "
-            "decides what clients and faults do, and time decides the rest."
+            "Run in the simulator (sim), or run each node as a real process on this machine (tcp). Over TCP, the seed "
+            "fixes the workload and the faults, but timing differs from run to run. Default: sim."
         )
         choice = click.Choice(protocol.transports)
-        options.insert(3, click.Option(["--transport"], type=choice, default="sim", show_default=True, help=help_text))
+        options.insert(3, click.Option(["--transport"], type=choice, default="sim", help=help_text))
     for name, setting in protocol.settings.items():
         flag = click.Option(
             [f"--{name}", f"setting_{name}"], type=click.Choice(setting.values), help=f"{setting.meaning} Default: "
-            f"{setting.default}, or what a mutant needs."
+            f"{setting.default}, unless the mutant needs another value."
         )  # fmt: skip
         options.insert(-2, flag)
     return click.Command(
@@ -139,8 +145,8 @@ def _page(protocol: Protocol) -> str:
     """The help text below the options: what the protocol accepts and guarantees."""
     blocks = []
     for title, entries in (
-        ("Faults that it tolerates", protocol.faults),
-        ("Faults that break what it assumes", protocol.other_faults),
+        ("Tolerated faults", protocol.faults),
+        ("Faults that break the protocol's assumptions", protocol.other_faults),
         ("Mutants, and the rule that each one breaks", {m.name: m.breaks for m in protocol.mutants}),
     ):
         width = max(map(len, entries), default=0) + 2
@@ -150,10 +156,10 @@ def _page(protocol: Protocol) -> str:
         blocks.append(_schedules(protocol))
     if "tcp" in protocol.transports:
         blocks.append(
-            "Over TCP a run takes real time: some seconds, and one or two more for every 100 operations. The faults "
-            f"{' and '.join(protocol.simulated_faults)} cannot be had there."
+            "Over TCP, a run takes a few seconds, plus one or two for every 100 operations. The faults "
+            f"{' and '.join(protocol.simulated_faults)} are only available in the simulator."
         )
-    blocks.append("\b\nClaims:\n  " + "\n  ".join(protocol.claims))
+    blocks.append("\b\nChecks that the protocol claims to pass:\n  " + "\n  ".join(protocol.claims))
     example = shell.command("simulate", protocol.name, "--seed", 7, "-o", "run.parquet")
     blocks.append(f"\b\nExample:\n  {example}\n\nReference: {protocol.reference}")
     return "\n\n".join(blocks)
@@ -168,8 +174,9 @@ def _schedules(protocol: Protocol) -> str:
     lines = [f"    {line}" for line in protocol.schedule.splitlines() if line]
     keys = [f"  {key:<{width}}{', '.join(names)}" for key, names in takes.items()]
     return "\n".join([
-        "\b", "A schedule, FILE.toml, has one table for each fault. for may be left out: until the clients are done.",
-        *lines, "\n\b", "What faults take beside at and for:", *keys,
+        "\b", "A schedule is a TOML file with one table for each fault.",
+        "Without `for`, a fault lasts until the clients finish.",
+        *lines, "\n\b", "Keys that each fault needs, in addition to `at`:", *keys,
     ])  # fmt: skip
 
 
@@ -180,11 +187,11 @@ def _run(protocol: Protocol, faults: str | None, runs: int | None, output: str, 
     if not output.endswith(".parquet"):
         raise TracekitError(
             "TK411",
-            "simulate writes Parquet",
+            "simulate can only write Parquet",
             at="--output",
             found=output,
             want="a name that ends in .parquet",
-            help=f"{shell.command('convert', 'run.parquet', '-o', output)} writes other formats",
+            help=f"{shell.command('convert', 'run.parquet', '-o', output)} converts it to other formats",
         )
     wanted = None if faults is None else tuple(f.strip() for f in faults.split(",") if f.strip() not in ("", "none"))
     settings = {name.removeprefix("setting_"): values.pop(name) for name in list(values) if name.startswith("setting_")}
@@ -199,7 +206,7 @@ def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
     with progress(f"simulating {protocol.name}") as advance:
         trace = protocol.simulate(simulation, advance)
     write_parquet(trace, output)
-    click.echo(f"{output}   {len(trace):,} events of {len(trace.processes)} processes")
+    click.echo(f"{output}   {len(trace):,} events from {len(trace.processes)} processes")
     click.echo(f"next: {shell.command('analyze', shell.as_argument(output))}")
     return 0
 
@@ -233,6 +240,6 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
 
 def _outcome(result: Result) -> str:
     if not result.exit_code:
-        return "every one holds"
+        return "all of them hold"
     broken = [c.check for c in result.required if str(c.verdict) == str(result.verdict)]
     return f"the last one is {result.verdict}: {', '.join(broken) or 'nothing was examined'}"

@@ -36,26 +36,58 @@ Examples:
 )
 @click.argument("traces", nargs=-1, metavar="TRACE...", shell_complete=offer(files=True))
 @click.argument("query")
-@click.option("--format", "output", type=click.Choice(["table", "csv", "json"]), default="table", show_default=True)
+@click.option(
+    "--format",
+    "output",
+    type=click.Choice(["table", "csv", "json"]),
+    default="table",
+    help="Choose the output format. A table shows only the first 100 rows. Default: table.",
+)
 @click.option(
     "--from",
     "format",
     multiple=True,
     metavar="FORMAT|MAPPING.toml",
-    help="The format of the files. Default: recognised by content.",
+    help="Read the files in this format, or with this mapping. Use `infer` to draft a mapping. Repeat the option for "
+    "each kind of file. Default: detected from each file's content.",
     shell_complete=offer(formats, files=True),
 )
-@click.option("--check", "checks", multiple=True, metavar="GLOB", help="As in analyze.", shell_complete=offer(checks))
-@click.option("--model", metavar="NAME", help="As in analyze.", shell_complete=offer(models, files=True))
-@click.option("--expect", metavar="MODEL", help="As in analyze.", shell_complete=offer(consistency))
 @click.option(
-    "--monitor", "monitors", multiple=True, metavar="FILE.py", help="As in analyze.", shell_complete=offer(files=True)
+    "--check",
+    "checks",
+    multiple=True,
+    metavar="GLOB",
+    help="Require the checks that match this name or glob when filling the violations view, as in `tracekit analyze`. "
+    "May be repeated.",
+    shell_complete=offer(checks),
+)
+@click.option(
+    "--model",
+    metavar="NAME",
+    help="Interpret client operations with this model, such as kv or queue, as in `tracekit analyze`.",
+    shell_complete=offer(models, files=True),
+)
+@click.option(
+    "--expect",
+    metavar="MODEL|LEVEL",
+    help="Require this consistency model or isolation level when filling the violations view, as in `tracekit "
+    "analyze`.",
+    shell_complete=offer(consistency),
+)
+@click.option(
+    "--monitor",
+    "monitors",
+    multiple=True,
+    metavar="FILE.py",
+    help="Also run the monitors in this Python file when filling the violations view. May be repeated.",
+    shell_complete=offer(files=True),
 )
 def command(traces: tuple[str, ...], query: str, output: str, **settings: Any) -> None:
-    """Ask a run questions in SQL (DuckDB).
+    """Query a run with SQL.
 
-    The views are events, messages, operations, transactions and violations. The functions precedes(a, b) and
-    concurrent(a, b) compare two events by happens-before. Several files, or a folder, are the logs of one run.
+    QUERY uses DuckDB's dialect. It can read the views events, messages, operations, transactions and violations. The
+    functions precedes(a, b) and concurrent(a, b) compare two events by happens-before. Several files, or the files in
+    a folder, are joined as the logs of one run.
     """
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
@@ -82,7 +114,11 @@ def _table(answer: DuckDBPyRelation) -> Iterator[str]:
     for row in (head, ["-" * width for width in widths], *body):
         cells = (f"{cell:{side}{width}}" for cell, side, width in zip(row, sides, widths, strict=True))
         yield "  ".join(cells).rstrip() + "\n"
-    yield f"the first {SHOWN} rows; --format csv prints all\n" if len(rows) > SHOWN else f"{count(len(rows), 'row')}\n"
+    yield (
+        f"showing the first {SHOWN} rows; --format csv prints all of them\n"
+        if len(rows) > SHOWN
+        else f"{count(len(rows), 'row')}\n"
+    )
 
 
 def _csv(answer: DuckDBPyRelation) -> Iterator[str]:

@@ -79,7 +79,7 @@ colour_option = click.option(
     default="auto",
     expose_value=False,
     callback=_choose_colours,
-    help="Colours; auto: on a terminal, unless NO_COLOR is set.",
+    help="Choose when to use color. Default: auto, which uses color on a terminal unless NO_COLOR is set.",
 )
 
 
@@ -188,10 +188,12 @@ def writable(path: str, option: str) -> None:
     if not folder.is_dir() or not os.access(folder, os.W_OK):
         raise TracekitError(
             "TK109",
-            "the file cannot be written",
+            "cannot write the file",
             at=f"{option} {path}",
-            found=f"no folder {folder}" if not folder.is_dir() else f"no permission to write to {folder}",
-            help="nothing was done; name a file in a folder that is there",
+            found=f"the folder {folder} does not exist"
+            if not folder.is_dir()
+            else f"no permission to write to {folder}",
+            help="choose a file in an existing folder that you can write to",
         )
 
 

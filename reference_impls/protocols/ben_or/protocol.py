@@ -80,13 +80,14 @@ DESIGN = Design(
     scheduler=scheduled,
     settings={
         "coin": Setting(
-            "What ends a tie: a coin that each process flips (Ben-Or); or the estimate of a coordinator, another one "
-            "in each round. That is deterministic.",
+            "Choose how ties are broken: each process flips a coin, as in Ben-Or's protocol (flipped), or adopts the "
+            "estimate of a rotating coordinator, which is deterministic (coordinator).",
             ("flipped", "coordinator"),
         ),
         "scheduler": Setting(
-            "When messages arrive. fair: by chance; undecided: so that nobody decides, as long as the network has no "
-            "bound on delay; zero, one: the same, but this value wins after half of the rounds (--operations).",
+            "Choose how messages are scheduled. `fair` delivers them in random order. `undecided` prevents a decision "
+            "for as long as delays are unbounded. `zero` and `one` do the same, but let that value win after half of "
+            "the rounds (--operations).",
             ("fair", "undecided", "zero", "one"),
         ),
     },

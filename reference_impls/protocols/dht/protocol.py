@@ -17,9 +17,9 @@ TIMEOUTS = {"sim": 25 * MILLISECOND, "tcp": 250 * MILLISECOND}
 """A host is considered failed after this long without an answer. A simulated round trip takes at most 20 ms."""
 
 SETTINGS = {
-    "replicas": Setting("How many hosts hold each key.", ("3", "2", "1")),
-    "virtual": Setting("How many nodes a host has on the ring.", ("2", "1", "4")),
-    "bits": Setting("Positions on the ring go from 0 to 2^bits - 1.", ("16", "6", "32")),
+    "replicas": Setting("Store each key on this many hosts.", ("3", "2", "1")),
+    "virtual": Setting("Give each host this many virtual nodes on the ring.", ("2", "1", "4")),
+    "bits": Setting("Use this many bits for positions on the ring.", ("16", "6", "32")),
 }
 
 

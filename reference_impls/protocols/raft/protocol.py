@@ -14,20 +14,22 @@ from tracekit.protocols import Setting, Simulation
 
 SETTINGS = {
     "reads": Setting(
-        "How a leader answers reads: after a round of heartbeats (thesis 6.4), by its lease (6.4.1), or by its log.",
+        "Choose how the leader serves reads: after a round of heartbeats (index; thesis 6.4), under a lease (lease; "
+        "thesis 6.4.1), or through the log (log).",
         ("index", "lease", "log"),
     ),
     "membership": Setting(
-        "How an administrator changes the members: by joint consensus (paper 6), one server at a time (thesis 4.1), "
-        "or not at all.",
+        "Choose how the membership changes: by joint consensus (joint; paper 6), one server at a time (single; thesis "
+        "4.1), or not at all (none).",
         ("joint", "single", "none"),
     ),
     "effective": Setting(
-        "When a server uses a new configuration: once it is in its log (paper 6), or once it is committed.",
+        "Choose when a server starts using a new configuration: as soon as it is in its log (append; paper 6), or once "
+        "it is committed (apply).",
         ("append", "apply"),
     ),
     "compaction": Setting(
-        "After how many applied entries a server takes a snapshot and discards its log (paper 7).",
+        "Take a snapshot and discard the log after this many applied entries (paper 7).",
         ("40", "10", "never"),
     ),
 }

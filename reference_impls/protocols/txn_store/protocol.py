@@ -32,7 +32,8 @@ DESIGN = Design(
     arguments=lambda simulation, index: {"control": simulation.settings["control"]},
     settings={
         "control": Setting(
-            "Concurrency control: two-phase locking, snapshot isolation, or serializable snapshot isolation.",
+            "Choose the concurrency control: two-phase locking, snapshot isolation, or serializable snapshot "
+            "isolation.",
             tuple(CONTROLS),
         )
     },

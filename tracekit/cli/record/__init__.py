@@ -45,7 +45,7 @@ class Recorders(Commands):
 @click.command(
     cls=Recorders,
     package=__name__,
-    short_help="Record what a real system does.",
+    short_help="Record a run of a real system.",
     epilog="""\b
 Examples:
   tracekit record etcd --start 3 --faults kill,partition --then analyze
@@ -55,7 +55,8 @@ Examples:
   tracekit record demo redis""",
 )
 def command() -> None:
-    """Record what a real system does, or what its clients see.
+    """Record a run of a real system, either by running a workload against it or by receiving its spans.
 
-    For any other system, write a small client and name it as file.py:NAME.
+    For a system that is not listed here, write a small client in Python and pass FILE.py:NAME as the command. See
+    `tracekit explain real-systems`.
     """

@@ -52,7 +52,7 @@ def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
                 rates = f"{(ok - before[0]) / every:,.0f} ok/s, {(errors - before[1]) / every:,.0f} errors/s"
                 show(f"{tally(history)}; now {rates}")
 
-    with status("waiting for the first answer") as update:
+    with status("waiting for the first response") as update:
         ticker = threading.Thread(target=tick, args=(update, 1) if sys.stderr.isatty() else (say, LOG_EVERY))
         ticker.start()
         try:

@@ -15,12 +15,22 @@ from tracekit.record.databases.workloads import WORKLOADS
 
 def command_for(dialect: str, summary: str) -> click.Command:
     """Builds the command. dialect: the database to create if no URL is given. If it is empty, a URL is required."""
-    where = "Default: a temporary one." if dialect else "DIALECT+DRIVER://USER@HOST/NAME, as SQLAlchemy writes it."
+    where = ". Default: a temporary database." if dialect else ", such as DIALECT+DRIVER://USER@HOST/NAME."
     levels = LEVELS[:1] if dialect == "sqlite" else LEVELS
-    crashes = option("--faults", click.Choice(["kill"]), None, "Crash and restart the temporary server.")
+    crashes = option("--faults", click.Choice(["kill"]), None, "Kill and restart the temporary server while recording.")
     options = [
-        click.Option(["--url"], metavar="URL", required=not dialect, help=f"An existing database. {where}"),
-        option("--isolation", click.Choice(levels), levels[0], "The level to ask for, and to judge by."),
+        click.Option(
+            ["--url"],
+            metavar="URL",
+            required=not dialect,
+            help=f"Use the existing database at this SQLAlchemy URL{where}",
+        ),
+        option(
+            "--isolation",
+            click.Choice(levels),
+            levels[0],
+            "Request this isolation level, and check the history against it.",
+        ),
         *([crashes] if dialect == "postgresql" else []),
         *common_options(list(WORKLOADS)),
     ]
@@ -48,9 +58,9 @@ def _run(
         parsed = parse(url)
         dialect = parsed.get_backend_name()
         if faults:
-            raise refuse("--faults", "tracekit breaks only servers that it has started", "leave out --url")
+            raise refuse("--faults", "tracekit only injects faults into servers that it started", "remove --url")
         if dialect == "sqlite" and parsed.database in (None, "", ":memory:"):
-            raise refuse("--url", "clients cannot share a database in memory", "name a file: sqlite:///test.db")
+            raise refuse("--url", "clients cannot share an in-memory database", "name a file: sqlite:///test.db")
     load = Load(WORKLOADS[workload], **given)
     variables = Database(url, isolation).variables() if url else {}
     system = identify(dialect, variables)
@@ -58,7 +68,9 @@ def _run(
     if server := known_to_lose_updates(system, isolation, variables):
         click.echo(f"{server} is known to lose updates at repeatable read, so expect a violation.")
     if not run.claims:
-        click.echo(f"{isolation} promises nothing about the total. To judge it anyway: analyze --expect linearizable")
+        click.echo(
+            f"{isolation} guarantees nothing about the total. To check it anyway, analyze with --expect linearizable"
+        )
     return record_and_save(
         partial(record, dialect, url, isolation, load, faults), run, load, output, bool(then), follow
     )

@@ -28,8 +28,9 @@ if TYPE_CHECKING:
 
 
 def option(names: str, kind: Any, default: Any, text: str, metavar: str | None = None) -> click.Parameter:
-    """An option that shows its default."""
-    return click.Option(names.split(), type=kind, default=default, show_default=True, help=text, metavar=metavar)
+    """Builds an option whose help ends with its default."""
+    text += "" if default is None else f" Default: {default}."
+    return click.Option(names.split(), type=kind, default=default, help=text, metavar=metavar)
 
 
 def refuse(at: str, summary: str, advice: str) -> TracekitError:
@@ -40,11 +41,26 @@ def refuse(at: str, summary: str, advice: str) -> TracekitError:
 def command_for(system: System) -> click.Command:
     """``tracekit record SYSTEM``."""
     own_servers = [
-        option("--start", click.IntRange(1, 9), None, "Start N servers on loopback, and remove them afterwards.", "N"),
-        option("--faults", _names, None, f"What to do to those servers: {','.join(FAULTS)}.", "FAULT,..."),
+        option(
+            "--start",
+            click.IntRange(1, 9),
+            None,
+            "Start this many servers on 127.0.0.1, and remove them afterward.",
+            "N",
+        ),
+        option(
+            "--faults",
+            _names,
+            None,
+            f"Inject these faults into the servers that --start creates. Choose from {', '.join(FAULTS)}. Default: "
+            "no faults.",
+            "FAULT,...",
+        ),
     ]
     options = [
-        option("--endpoints", _names, None, "Servers that are already running.", "HOST:PORT,..."),
+        option(
+            "--endpoints", _names, None, "Connect to these servers, which must already be running.", "HOST:PORT,..."
+        ),
         *(own_servers if system.cluster else ()),
         *(option(f"--{own.name}", click.Choice(own.choices), own.choices[0], own.help) for own in system.options),
         *common_options(list(system.workloads)),
@@ -56,14 +72,30 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
     """The fields of `Load`, and what to do with the history."""
     positive = click.IntRange(1)
     return [
-        option("--workload", click.Choice(workloads), workloads[0], "What the clients do."),
-        option("--clients", positive, 10, "Clients that run at the same time.", "N"),
-        option("--keys", positive, 5, "Keys that they share.", "N"),
-        option("--rate", click.FloatRange(0), 200, "Operations a second, of all clients together; 0: no limit.", "N"),
-        option("--duration", Seconds(), "30s", "How long to record. Ctrl-C stops earlier and keeps the history."),
-        option("--timeout", Seconds(), "1s", "How long a client waits for an answer."),
-        option("-o --output", click.Path(dir_okay=False), "history.parquet", "Where to write the history."),
-        option("--then", click.Choice(["analyze"]), None, "Analyse the history, and exit with that code."),
+        option("--workload", click.Choice(workloads), workloads[0], "Choose the operations that the clients run."),
+        option("--clients", positive, 10, "Run this many clients concurrently.", "N"),
+        option("--keys", positive, 5, "Spread the operations over this many shared keys.", "N"),
+        option(
+            "--rate",
+            click.FloatRange(0),
+            200,
+            "Limit the total rate to this many operations per second. Use 0 for no limit.",
+            "N",
+        ),
+        option("--duration", Seconds(), "30s", "Record for this long. Ctrl-C stops early and keeps the history."),
+        option("--timeout", Seconds(), "1s", "Wait this long for each response."),
+        option(
+            "-o --output",
+            click.Path(dir_okay=False),
+            "history.parquet",
+            "Write the history to this file, which must end in .parquet.",
+        ),
+        option(
+            "--then",
+            click.Choice(["analyze"]),
+            None,
+            "Analyze the history after recording, and exit with the exit code of the analysis.",
+        ),
         click.Option(["--follow"], is_flag=True, help="Show violations while recording. Implies --then analyze."),
     ]
 
@@ -96,9 +128,13 @@ def record_and_save(
     from tracekit.record.history import History
 
     if not load.timeout:
-        raise refuse("--timeout", "no answer can arrive within 0 s", "use --timeout 1s")
+        raise refuse("--timeout", "the timeout must be greater than zero", "use --timeout 1s")
     if not output.endswith(".parquet"):
-        raise refuse(f"-o {output}", "histories are written as Parquet", "use NAME.parquet, then tracekit convert")
+        raise refuse(
+            f"-o {output}",
+            "record can only write Parquet",
+            "use NAME.parquet, and convert it afterward with tracekit convert",
+        )
     writable(output, "-o")
     avoid_pandas_import()
     command = shell.command(*map(without_passwords, sys.argv[1:]))
@@ -132,15 +168,15 @@ def record_and_save(
 
 def _validate(plan: Plan) -> None:
     if plan.start and plan.endpoints:
-        raise refuse("--start", "--start and --endpoints exclude each other", "leave one of them out")
+        raise refuse("--start", "--start and --endpoints cannot be combined", "remove one of them")
     if plan.faults and not plan.start:
-        raise refuse("--faults", "tracekit breaks only servers that it has started", "use --start 3")
+        raise refuse("--faults", "tracekit only injects faults into servers that it started", "use --start 3")
     if not plan.start and not plan.endpoints:
         start = ", or start new ones with --start 3" if plan.system.cluster else ""
-        raise refuse("--endpoints", "no servers are named", f"name running servers with --endpoints HOST:PORT{start}")
+        raise refuse("--endpoints", "no servers were given", f"name running servers with --endpoints HOST:PORT{start}")
     for fault in plan.faults:
         if fault not in FAULTS:
-            raise refuse("--faults", f"there is no fault {fault}", f"choose from {','.join(FAULTS)}")
+            raise refuse("--faults", f"unknown fault {fault}", f"choose from {','.join(FAULTS)}")
         if fault in ("partition", "delay") and plan.start == 1:
             raise refuse("--faults", f"a {fault} needs at least two servers", "use --start 3")
 

@@ -14,25 +14,26 @@ from tracekit.record import demos
 from tracekit.record.signals import interruptible
 
 
-@click.command(short_help="Break a real system step by step, and see what is found.")
+@click.command(short_help="Run a scripted failure scenario against a real system.")
 @click.argument("name", type=click.Choice(demos.NAMES))
 @click.option(
     "-o",
     "--output",
     type=click.Path(file_okay=False, writable=True),
-    help="The folder for recordings and HTML reports. Default: NAME-demo.",
+    help="Write the recordings and HTML reports to this folder. Default: the demo's name followed by -demo, such as "
+    "etcd-demo.",
 )
 def command(name: str, output: str | None) -> int:
-    """Start real servers on loopback, break them, and analyse what was recorded.
+    """Start real servers on 127.0.0.1, inject faults, and analyze the recording.
 
     \b
-    etcd       loses its leader and then its quorum, and breaks no rule
+    etcd       loses its leader and then its quorum, but breaks no rule
     redis      loses a write in a failover, and grants a lock twice
     zookeeper  returns a stale read, unless the client calls sync
-    pysyncobj  0.3.10 takes back a commit, 0.3.17 does not (pip fetches both)
-    postgres   allows lost updates and write skew, but not when serializable
+    pysyncobj  reverts a commit in 0.3.10, but not in 0.3.17 (pip installs both)
+    postgres   allows lost updates and write skew, except at the serializable level
 
-    Exit code: 0 if every verdict is the expected one, else 1.
+    The exit code is 0 if every verdict is as expected, and 1 otherwise.
     """
     from tracekit.record.cluster import require_unix
 
@@ -50,5 +51,5 @@ def command(name: str, output: str | None) -> int:
         click.echo("\n" + style(f"$ {shell.command('analyze', *arguments)}", "name"))
         if run_analyze(arguments) != int(analysis.violated):
             surprises.append(f"Unexpected: {analysis.name} should {'be violated' if analysis.violated else 'hold'}.")
-    click.echo("\n" + ("\n".join(surprises) or "Every verdict is the expected one."))
+    click.echo("\n" + ("\n".join(surprises) or "Every verdict is as expected."))
     return int(bool(surprises))

@@ -21,19 +21,31 @@ if TYPE_CHECKING:
 
 
 @click.command(
-    short_help="Receive spans from programs instrumented with OpenTelemetry.",
+    short_help="Receive spans from OpenTelemetry exporters.",
     epilog="""\b
 Examples:
   tracekit record otlp --port 4318
   tracekit record otlp --duration 30s -o spans.parquet --then analyze""",
 )
-@click.option("--port", type=click.IntRange(0, 65535), default=4318, help="On 127.0.0.1 (4318); 0: any free one.")
-@click.option("--duration", type=Seconds(), help="Stop after this time, such as 30s; else at Ctrl-C.")
+@click.option(
+    "--port",
+    type=click.IntRange(0, 65535),
+    default=4318,
+    help="Listen on this port of 127.0.0.1. Use 0 for any free port. Default: 4318.",
+)
+@click.option(
+    "--duration", type=Seconds(), help="Stop after this long, such as 30s. Default: record until you press Ctrl-C."
+)
 @click.option(
     "-o", "--output", type=click.Path(dir_okay=False), default="spans.pb",
-    help="The file to write: OTLP as protobuf (spans.pb), or a trace if it ends in .parquet.",
+    help="Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in .parquet. Default: "
+    "spans.pb.",
 )  # fmt: skip
-@click.option("--then", type=click.Choice(["analyze"]), help="Analyse the recording afterwards.")
+@click.option(
+    "--then",
+    type=click.Choice(["analyze"]),
+    help="Analyze the spans after recording, and exit with the exit code of the analysis.",
+)
 def command(port: int, duration: float | None, output: str, then: str | None) -> int:
     """Receive spans over OTLP/HTTP, as protobuf or JSON, from any program on this machine."""
     from tracekit.cli.analyze import command as analyze
@@ -41,7 +53,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
     from tracekit.trace.parquet import write_parquet
 
     if output.endswith((".json", ".jsonl", ".csv")):
-        raise click.UsageError("the output is .pb or .parquet; tracekit convert makes other formats of it")
+        raise click.UsageError("the output must be .pb or .parquet; use tracekit convert for other formats")
     writable(output, "--output")
     received = Path(f"{output}.pb" if output.endswith(".parquet") else output)
     if received != Path(output) and received.exists():

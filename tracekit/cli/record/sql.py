@@ -2,4 +2,4 @@
 
 from tracekit.cli.record._database import command_for
 
-command = command_for("", "Run transactions against any database, by its URL.")
+command = command_for("", "Run transactions against the database at a given URL.")

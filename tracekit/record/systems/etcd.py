@@ -109,5 +109,9 @@ class EtcdCluster(Cluster):
         return f"http://{LOOPBACK}:{self.port(ANY, node, 'peer')}"
 
 
-READS = Option("reads", ("quorum", "local"), "local: serializable reads, which one member answers alone.")
+READS = Option(
+    "reads",
+    ("quorum", "local"),
+    "Use linearizable reads (quorum), or serializable reads that one member serves alone (local).",
+)
 SYSTEM = System("etcd", "Run a workload against etcd.", EtcdClient, EtcdCluster, (READS,))

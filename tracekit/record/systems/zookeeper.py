@@ -172,7 +172,11 @@ def _redirect(direct: int, proxied: int, link: Link, data: bytes) -> bytes:
     return data.replace(len(old).to_bytes(4) + old, len(new).to_bytes(4) + new)
 
 
-READS = Option("reads", ("sync", "local"), "local: reads without sync, which ZooKeeper allows to be stale.")
+READS = Option(
+    "reads",
+    ("sync", "local"),
+    "Call sync before each read (sync), or read without it (local), which may return stale data.",
+)
 SYSTEM = System(
     "zookeeper", "Run a workload against ZooKeeper.", ZooKeeperClient, ZooKeeperCluster, (READS,), library="kazoo"
 )
