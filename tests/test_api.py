@@ -123,7 +123,7 @@ def test_durations(skew: Any) -> None:
 @pytest.mark.parametrize(
     ("source", "settings", "message"),
     [
-        (STALE, {"modle": "kv"}, "no keyword modle\n  want:  model"),
+        (STALE, {"modle": "kv"}, "no keyword modle\n  did you mean: model"),
         (STALE, {"checks": "rafd"}, "at:    checks="),
         (STALE, {"skew": "5"}, "has no unit"),
         (STALE, {"causality": "x"}, "sessions, messages"),

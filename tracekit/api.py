@@ -174,7 +174,7 @@ def settings_of(keywords: Settings) -> RunSettings:
     """Python's keywords as the settings that the command line has too. Raises TracekitError for a wrong keyword."""
     known = list(Settings.__annotations__)
     for name in sorted(keywords.keys() - known):
-        raise TracekitError("TK320", f"there is no keyword {name}", want=", ".join(nearest(name, known) or known))
+        raise TracekitError("TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known))
     causality = keywords.get("causality", Options.causality)
     if causality not in get_args(Causality):
         want = ", ".join(get_args(Causality))

@@ -6,7 +6,7 @@ TK4xx simulation, TK5xx recording real systems.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
@@ -36,6 +36,7 @@ class TracekitError(Exception):
     summary: one sentence without a full stop.
     at: the place: a file, ``file, line 4``, an option.
     found, want, help: what was there, what was expected, and what to do next. Each may span lines.
+    near: known names that resemble a mistyped one. If there are any, they are printed in place of `want`.
     kind: narrows down the code, so that no caller has to read the summary.
     """
 
@@ -49,6 +50,7 @@ class TracekitError(Exception):
         want: str | None = None,
         help: str | None = None,
         kind: ErrorKind | None = None,
+        near: Sequence[str] = (),
     ) -> None:
         super().__init__(summary)
         self.code = code
@@ -58,6 +60,7 @@ class TracekitError(Exception):
         self.want = want
         self.help = help
         self.kind = kind
+        self.near = tuple(near)
 
     def __reduce__(self) -> tuple[object, ...]:
         """Lets the error travel from a worker to its client."""
@@ -65,11 +68,14 @@ class TracekitError(Exception):
 
     def __str__(self) -> str:
         lines = [f"error[{self.code}]: {self.summary}"]
-        for label, text in (("at", self.at), ("found", self.found), ("want", self.want), ("help", self.help)):
+        wanted = {"did you mean:": ", ".join(self.near)} if self.near else {"expected:": self.want}
+        parts = {"at:": self.at, "found:": self.found, **wanted, "help:": self.help}
+        width = max(len(label) for label, text in parts.items() if text or label == "found:")
+        for label, text in parts.items():
             if text:
                 first, *rest = text.splitlines()
-                lines.append(f"  {label + ':':<6} {first}")
-                lines.extend(" " * 9 + line for line in rest)
+                lines.append(f"  {label:<{width}} {first}")
+                lines.extend(" " * (width + 3) + line for line in rest)
         return "\n".join(lines)
 
 

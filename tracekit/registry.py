@@ -68,7 +68,7 @@ def _adopt_check(name: str, offer: object) -> dict[str, Check]:
     from tracekit.monitors.verdicts import as_check
 
     if not re.fullmatch(r"[\w-]+\.[\w-]+", name):
-        raise ValueError(f"a check is named FAMILY.RULE, not {name}")
+        raise ValueError(f"a check's name must have the form FAMILY.RULE, not {name}")
     return named(name, as_check(name, offer) if is_monitor(offer) else offer, Check)
 
 
@@ -96,10 +96,11 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
         near = nearest(pattern, names)
         raise TracekitError(
             "TK301",
-            f"no check is named {pattern}",
+            f"no check matches {pattern}",
             at="--check",
-            want="a name or a glob: " + (", ".join(near) if near else "raft.*, consistency.linearizable"),
-            help="tracekit list checks shows all of them",
+            want="a name or a glob, such as consistency.linearizable or raft.*",
+            near=near,
+            help="tracekit list checks shows all checks",
         )
     return found
 

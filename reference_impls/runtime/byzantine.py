@@ -64,7 +64,7 @@ class Delay(Strategy):
 
 
 class Replay(Strategy):
-    """Sends old messages again, to anybody."""
+    """Replays old messages, including to nodes that they were not meant for."""
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)

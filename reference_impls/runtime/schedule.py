@@ -186,7 +186,7 @@ def _unknown(name: str, at: str) -> TracekitError:
         f"no fault is named {name}",
         at=at,
         want=", ".join(FAULTS),
-        help=f"{' or '.join(near)} may be meant" if near else None,
+        near=near,
     )
 
 

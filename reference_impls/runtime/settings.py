@@ -53,7 +53,7 @@ def _require_known(code: str, what: str, name: str, known: Collection[str], at: 
         f"no {what} is named {name or '(nothing)'}",
         at=at,
         want=", ".join(known) or "none: there are none",
-        help=f"{' or '.join(near)} may be meant" if near else None,
+        near=near,
     )
 
 

@@ -69,8 +69,8 @@ def test_code_runs_only_if_the_settings_are_named(line: str) -> None:
 
 MISTAKES = {
     "model = kv\n": "TK340",
-    "checks = []": "did you mean check?",
-    "mapping = 'a.toml'": "did you mean from?",
+    "checks = []": "did you mean: check",
+    "mapping = 'a.toml'": "did you mean: from",
     "check = [1]": "list of strings",
     "check = 'raft.electon-safety'": SAFETY,
     "skew = 5": "with its unit",
@@ -83,7 +83,7 @@ MISTAKES = {
     "assume = 1": "a table",
     "assume.f = 'one'": "an integer",
     "assume.initial = 2020-01-01": "no dates",
-    "assume = { bounds = { delay = 1 } }": "did you mean delay_ns?",
+    "assume = { bounds = { delay = 1 } }": "did you mean: delay_ns",
     "baseline = 'x'": "no setting baseline here",
     "[[overrides]]": "has no paths",
 }

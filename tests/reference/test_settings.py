@@ -34,8 +34,8 @@ def test_the_catalogue_is_installed() -> None:
     [
         ({"nodes": 0}, "TK401", "1 or more"),
         ({"network": "asink"}, "TK402", "async"),
-        ({"faults": ("crahs",)}, "TK403", "crash may be meant"),
-        ({"mutant": "vote-twize"}, "TK404", "vote-twice or vote-without-log-check may be meant"),
+        ({"faults": ("crahs",)}, "TK403", "did you mean: crash"),
+        ({"mutant": "vote-twize"}, "TK404", "did you mean: vote-twice, vote-without-log-check"),
         ({"mutant": ""}, "TK404", "vote-twice"),
         ({"clients": 0}, "TK405", "0 clients"),
         ({"operations": -1}, "TK405", "-1 operations"),

@@ -175,7 +175,7 @@ def _export(output: str, target: str | None) -> Export:
     if target is not None:
         if target not in known:
             near = nearest(target, known)
-            raise TracekitError("TK304", f"unknown output format {target}", at="--to", want=", ".join(near or known))
+            raise TracekitError("TK304", f"unknown output format {target}", at="--to", want=", ".join(known), near=near)
         return known[target]
     for export in known.values():
         if output.lower().endswith(export.endings):

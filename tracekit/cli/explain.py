@@ -79,7 +79,7 @@ def _unknown(name: str, known: Iterable[str]) -> TracekitError:
     return TracekitError(
         "TK303",
         f"nothing is named {name}",
-        want=", ".join(near) or None,
+        near=near,
         help="tracekit list checks, formats, protocols or models shows all names",
     )
 

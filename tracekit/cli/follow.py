@@ -144,7 +144,7 @@ def _gist(status: Status) -> object:
 
 
 def describe_status(status: Status) -> str:
-    """``following: 9 events, no violations; n2.jsonl has been silent for 12 s, and 310 310 events are waiting for it``."""
+    """The status line, such as ``following: 1,200 events, no violations; n2.jsonl has been silent for 12 s``."""
     violations = count(status.violations, "violation") if status.violations else "no violations"
     parts = [f"{'catching up' if status.is_behind else 'following'}: {count(status.events, 'event')}, {violations}"]
     if status.missing:

@@ -57,7 +57,8 @@ class Commands(click.Group):
             raise TracekitError(
                 "TK300",
                 f"unknown command {name}",
-                want=", ".join(near or self.list_commands(ctx)),
+                want=", ".join(self.list_commands(ctx)),
+                near=near,
                 help=f"{ctx.command_path} --help lists all commands",
             )
         return super().resolve_command(ctx, args)

@@ -39,8 +39,9 @@ class Protocols(click.Group):
             raise TracekitError(
                 "TK401",
                 f"unknown protocol {name}",
-                want=", ".join(near or known),
-                help="tracekit list protocols shows all of them",
+                want=", ".join(known),
+                near=near,
+                help="tracekit list protocols lists all protocols",
             )
         return super().resolve_command(ctx, args)
 

@@ -123,7 +123,8 @@ def expected(model: str) -> frozenset[str]:
             "TK301",
             f"no consistency model is named {model}",
             at="--expect",
-            want=", ".join(dict.fromkeys([*nearest(model, sorted(rungs)), *sorted(rungs)])),
+            want=", ".join(sorted(rungs)),
+            near=nearest(model, rungs),
             help="tracekit list checks shows all of them",
         )
     return names.union(*(implied(name) for name in names if not name.startswith("isolation.")))

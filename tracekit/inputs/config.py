@@ -255,9 +255,10 @@ class _Parser:
         for key in table:
             if key not in keys:
                 near = ["from"] if key.startswith(("mapping", "format")) else nearest(key, keys, 1)
-                hint = f"did you mean {near[0]}?" if near else None
                 want = ", ".join(sorted(keys))
-                raise TracekitError("TK341", f"there is no setting {key} here", at=self.at(key), want=want, help=hint)
+                raise TracekitError(
+                    "TK341", f"the setting {key} is not valid here", at=self.at(key), want=want, near=near
+                )
 
     def wrong_value(self, key: str, want: str | None) -> TracekitError:
         return TracekitError("TK341", f"{key} has a wrong value", at=self.at(key), want=want)

@@ -33,7 +33,8 @@ def format_named(name: str) -> Format:
             "TK202",
             f"no format is named {name}",
             at="--from",
-            want=", ".join(near or [*known, NATIVE]),
+            want=", ".join([*known, NATIVE]),
+            near=near,
             help="tracekit list formats shows all of them",
         )
     return known[name]

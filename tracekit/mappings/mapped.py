@@ -181,7 +181,7 @@ def _require(path: Path, mapping: MappingFile, source: Source, table: Table, exc
             "TK204", f"the mapping takes `{source.target}` from a column that no row has",
             at=at(mapping.path, source.line, source.text),
             found=f"{path.name} has {', '.join(table.names())}"[:400], want=name,
-            help=(f"{near[0]} may be meant; " if near else "") + "optional = true says that a column may be absent",
+            near=near[:1], help="if the column may be absent, add optional = true",
         )  # fmt: skip
 
 

@@ -306,11 +306,7 @@ class _Parser:
         )
 
     def unknown(self, what: str, name: str, place: str, known: tuple[str, ...]) -> TracekitError:
-        near = nearest(name, known)
-        return TracekitError(
-            "TK204", f"{what} `{name}`", at=place, want=", ".join(known),
-            help=f"{near[0]} may be meant" if near else None,
-        )  # fmt: skip
+        return TracekitError("TK204", f"{what} `{name}`", at=place, want=", ".join(known), near=nearest(name, known, 1))
 
     def mapping(self, raw: dict[str, Any]) -> MappingFile:
         harmless = tuple(_pop_harmless(raw))

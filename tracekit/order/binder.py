@@ -174,8 +174,9 @@ class Binder:
         """The code of a field's process."""
         code = self.trace.process_code(field.process or "")
         if code < 0:
-            near = nearest(field.process or "", self.trace.processes) or list(self.trace.processes[:5])
-            raise_error(self.text, field.at, f"the trace has no process {field.process}", want=", ".join(near))
+            near = nearest(field.process or "", self.trace.processes)
+            some = ", ".join(self.trace.processes[:5])
+            raise_error(self.text, field.at, f"the trace has no process {field.process}", want=some, near=near)
         return code
 
     def column(self, field: FieldOf) -> Column:
@@ -186,9 +187,9 @@ class Binder:
         column = self.trace.get(field.name)
         if column is None:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
-            near = nearest(field.name, names) or sorted(names)[:8]
+            near, some = nearest(field.name, names), ", ".join(sorted(names)[:8])
             quotes = "" if "." in field.name else f'a text stands in quotes: "{field.name}"'
-            raise_error(self.text, field.at, f"the trace has no field {field.name}", want=", ".join(near), help=quotes)
+            raise_error(self.text, field.at, f"the trace has no field {field.name}", want=some, near=near, help=quotes)
         return column
 
     def states(self, field: FieldOf, process: int) -> States:

@@ -30,7 +30,7 @@ from __future__ import annotations
 
 import ast
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import NoReturn, TypeVar
 
@@ -144,7 +144,9 @@ Expression = Comparison | Combination
 Operand = FieldOf | Count | Total | Literal
 
 
-def raise_error(text: str, at: int, summary: str, *, want: str = "", help: str = "") -> NoReturn:
+def raise_error(
+    text: str, at: int, summary: str, *, want: str = "", help: str = "", near: Sequence[str] = ()
+) -> NoReturn:
     """Raises TK304, pointing at a position in the expression."""
     start = max(0, at - 50)
     shown = text[start : start + 100]
@@ -154,6 +156,7 @@ def raise_error(text: str, at: int, summary: str, *, want: str = "", help: str =
         at=f"the expression, column {at + 1}",
         found=f"{shown}\n{' ' * (at - start)}^",
         want=want or None,
+        near=near,
         help=help or None,
     )
 

@@ -35,7 +35,7 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
     lines += [""] if violation.argument else []
     for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
         lines += [f"  {first}", *(f"    {line}" for line in more)]
-    lines += ["", *wrapped(clean(f"What it costs: {violation.damage}"), width)] if violation.damage else []
+    lines += ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
     lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
     return lines
 

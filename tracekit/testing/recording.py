@@ -100,10 +100,10 @@ class Recording:
         """
         for method in methods:
             if not hasattr(client, method):
-                want = ", ".join(nearest(method, dir(client)))
+                near = nearest(method, dir(client))
                 step = f"write recorder.require({method}=...)" if method in Settings.__annotations__ else None
                 summary = f"{type(client).__name__} has no method {method}"
-                raise TracekitError("TK322", summary, at="wrap", want=want, help=step)
+                raise TracekitError("TK322", summary, at="wrap", near=near, help=step)
         return cast(T, Proxy(client, self._journal, name, methods))
 
     @contextmanager

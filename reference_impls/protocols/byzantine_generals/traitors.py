@@ -16,7 +16,7 @@ OPPOSITE = {ATTACK: RETREAT, RETREAT: ATTACK}
 
 
 class Contrary(Strategy):
-    """Tells everybody the opposite."""
+    """Sends the opposite order to everyone."""
 
     def instead(self, sent: Send | Reply) -> Sequence[Effect]:
         assert isinstance(sent.message, Order), "generals say nothing else"
@@ -24,7 +24,7 @@ class Contrary(Strategy):
 
 
 class TwoFaced(Contrary):
-    """Tells half of the others the opposite."""
+    """Sends the opposite order to half of the others."""
 
     def instead(self, sent: Send | Reply) -> Sequence[Effect]:
         return super().instead(sent) if self.members.index(sent.to) % 2 else [sent]

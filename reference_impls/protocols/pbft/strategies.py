@@ -44,7 +44,7 @@ class Primary(Strategy):
 
 
 class Equivocate(Primary):
-    """As the primary, gives each sequence number to two requests; with its partners it votes for both."""
+    """Assigns each sequence number to two requests when it is the primary, and votes for both with its accomplices."""
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         if isinstance(sent.message, (Prepare, Commit)):
@@ -67,7 +67,7 @@ class Equivocate(Primary):
 
 
 class ConflictingVotes(Strategy):
-    """Votes for the null request at half of the others, and gives clients wrong answers."""
+    """Sends votes for the null request to half of the other replicas, and wrong responses to clients."""
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         message = sent.message
@@ -79,7 +79,7 @@ class ConflictingVotes(Strategy):
 
 
 class WrongDigest(Primary):
-    """As the primary, sends half of the backups another request than the digest says; its checkpoints lie, too."""
+    """Sends false checkpoints and, as the primary, sends half of the backups a request that does not fit its digest."""
 
     def instead(self, sent: Send | effects.Reply) -> Sequence[Effect]:
         if isinstance(sent.message, Checkpoint):
@@ -91,7 +91,7 @@ class WrongDigest(Primary):
 
 
 class Forge(Primary):
-    """As the primary, changes what clients ask for; it cannot sign for them."""
+    """Alters clients' requests when it is the primary, but cannot forge their signatures."""
 
     def propose(self, to: str, message: PrePrepare) -> PrePrepare:
         command = message.request.command._replace(key="k0")

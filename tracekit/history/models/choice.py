@@ -168,7 +168,8 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
             f"no model is named {name or '(nothing)'}",
             at=at,
             found=text,
-            want=", ".join(near or models()),
+            want=", ".join(models()),
+            near=near,
             help="tracekit list models shows all of them; one of your own is file.py:NAME",
         )
     known = model.options if model.make or model in TRANSACTIONS else {**OPTIONS, **model.options}

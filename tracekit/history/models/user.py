@@ -83,7 +83,8 @@ def _find_in_file(text: str, at: str) -> Any:
             f"{Path(file).name} has no model named {name}" if name else "which model of the file is meant?",
             at=at,
             found=text,
-            want=", ".join(f"{file}:{n}" for n in nearest(name, models) or models) or "an object with init and step",
+            want=", ".join(f"{file}:{n}" for n in models) or "an object with init and step",
+            near=[f"{file}:{n}" for n in nearest(name, models)],
         )
     return defined[name]
 
