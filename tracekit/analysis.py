@@ -143,7 +143,9 @@ def run_checks(
         if answer is not None:
             results_by_name[name] = answer
         elif interrupted:
-            results_by_name[name] = CheckResult(reasons=(Statement(Why.INTERRUPTED, "interrupted before it began"),))
+            results_by_name[name] = CheckResult(
+                reasons=(Statement(Why.INTERRUPTED, "interrupted before this check started"),)
+            )
         elif name not in required and (applicable[name].search or cost > spare_s):
             skipped.append(name)
         else:
@@ -185,7 +187,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
     except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
         if not is_lack_of_memory(error):
             raise
-        sentence = "it takes more memory than there is" + (f": {error}" if str(error) else "")
+        sentence = "the check ran out of memory" + (f": {error}" if str(error) else "")
         outcome = CheckResult(reasons=(Statement(Why.MEMORY, sentence, exhausted=True),))
     return replace(outcome, seconds=time.perf_counter() - started)
 
@@ -251,17 +253,17 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
         yield Statement(Assumed.ORDER, execution.happens_before.words)
     gaps = execution.derive(Gaps)
     if jumps := len(gaps.rows_after_gap):
-        yield Statement(Assumed.COVERAGE, f"gaps in seq, where events were not recorded: {jumps:,}")
+        yield Statement(Assumed.COVERAGE, f"some events were not recorded ({count(jumps, 'gap')} in seq)")
     elif trace.outline and (jumps := sum(trace.outline.missing.values())):
-        yield Statement(Assumed.COVERAGE, f"gaps in seq: {count(jumps, 'event')} not recorded")
+        yield Statement(Assumed.COVERAGE, f"{count(jumps, 'event')} not recorded (gaps in seq)")
     if not (gaps.declared_starts or gaps.declared_ends or gaps.partial):
-        whole = f"coverage: the recording is whole{' otherwise' if jumps else ''}"
+        whole = f"the recording is {'otherwise ' if jumps else ''}complete"
         yield Guess(Assumed.COVERAGE, whole, "assumed", "--complete")
     if not gaps.marked_complete:
-        yield Statement(Assumed.COVERAGE, "the file is not marked complete: its end may be missing")
+        yield Statement(Assumed.COVERAGE, "the file is not marked complete, so its end may be missing")
     if repeated := len(execution.program_order.repeated(trace)):
         events = "1 event has" if repeated == 1 else f"{repeated:,} events have"
-        yield Statement(Assumed.ORDER, f"{events} the place (process:seq) of another event: taken in file order")
+        yield Statement(Assumed.ORDER, f"{events} the same process and seq as another event, so file order is used")
     for phrase in trace.inferred:
         yield phrase if isinstance(phrase, Statement) else Statement(Assumed.READER, phrase)
     yield from guesses_of_run(execution)
@@ -287,8 +289,8 @@ def describe_unchecked(
             if len(absent) > 1
             else f"{absent[0]}, which has no events here"
         )
-    for searches, why in ((True, "a search that may take long (NP-hard)"), (False, "much work")):
+    for searches, why in ((True, "NP-hard search"), (False, "expensive")):
         names = [name for name in skipped if applicable[name].search is searches]
         if names:
-            phrases.append(f"{', '.join(names)}: {why}, so run only where required (--check NAME, --expect MODEL)")
+            phrases.append(f"{', '.join(names)} ({why}, so not run without --check, --expect or --all)")
     return tuple(phrases)

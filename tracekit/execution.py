@@ -116,7 +116,7 @@ class Budget:
         """The reason for UNKNOWN when nothing is left."""
         if self.interrupted:
             return Statement(Why.INTERRUPTED, "interrupted")
-        return Statement(Why.BUDGET, f"{self.seconds:g} s budget spent")
+        return Statement(Why.BUDGET, f"the {self.seconds:g} s budget ran out")
 
 
 _COUNTED: ContextVar[list[Budget] | None] = ContextVar("counted budgets", default=None)
@@ -249,7 +249,7 @@ class Execution:
         if column is None:
             return Statement(Why.FIELD_MISSING, f"{name} is not recorded")
         if field is not None and not fits(column, field.type):
-            why = f"{name} is recorded as {describe_column(column)}; {field.type} is needed"
+            why = f"{name} is recorded as {describe_column(column)}, but must be {field.type}"
             return Statement(Why.FIELD_MISSING, why)
         return ""
 

@@ -149,7 +149,9 @@ def _unmet_claims(request: Request, ran: Mapping[str, CheckResult], execution: E
     for claim in run.claims:
         checks = {name for name in check_names() if _is_claimed(name, claim)}
         if not checks:
-            why = Statement(Why.UNKNOWN_CLAIM, "the run claims it, and no check of this tracekit has that name")
+            why = Statement(
+                Why.UNKNOWN_CLAIM, "the run claims to pass this check, but this version of tracekit has no such check"
+            )
             yield CheckResult(check=claim, required=True, reasons=(why,))
         elif families.isdisjoint(map(_family, checks)) and not all(map(run.may_not_decide, checks)):
             yield _nothing_examined(claim, checks, ran, execution)
@@ -167,12 +169,13 @@ def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult
     elif not checks.isdisjoint(ran):
         sentence = "the run has events of this kind, but nothing in them could have broken the rule"
     elif of_clients and len(execution.operations):
-        sentence = "the run's operations are not of a kind that it examines"
+        sentence = "the run's operations are not of a kind that this check examines"
     else:
         sentence = (
-            f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} that it examines"
+            f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} for this check "
+            "to examine"
         )
-        steps = ("add the logs that have them, with --join", *steps)
+        steps = ("add the logs that contain them, and use --join", *steps)
     why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
     return replace(ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps)
 

@@ -447,7 +447,7 @@ class Result:
         found = {c.check: c for c in self.checks}
         if name not in found:
             others = ", ".join(nearest(str(name), found) or found) or "none"
-            raise KeyError(f"{name} was not run; among the checks that were: {others}")
+            raise KeyError(f"{name} was not run; the checks that were run include {others}")
         return found[name]
 
     def __iter__(self) -> Iterator[str]:
@@ -477,7 +477,9 @@ class Result:
     def require_execution(self) -> Execution:
         """Returns `execution`. Raises TracekitError TK320 if it was not kept."""
         if self.execution is None:
-            raise TracekitError("TK320", "this result has not kept its run", help="get it from tracekit.analyze")
+            raise TracekitError(
+                "TK320", "this result does not include its run", help="use a result that tracekit.analyze returns"
+            )
         return self.execution
 
     def __str__(self) -> str:

@@ -46,7 +46,7 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch):
         trace = history(seed, 70, initial=None, **({"keys": 6} if kind is ByColumn else {}))
         horizon = random.Random(seed).choice([0, 10, 40])
         pairs = compare(trace, random_rows(trace, seed, (2, 8)), horizon, check=(LINEARIZABLE,), budget=1)
-        assert pairs[0].cuts == ["by key" if kind is ByColumn else "in time"]
+        assert pairs[0].cuts == ["by key" if kind is ByColumn else "by time"]
         total += outcomes(pairs)
         verdicts[pairs[0].merged.verdict] += 1
     assert total["equal"] >= 0.97 * total.total()

@@ -166,7 +166,7 @@ def test_windows_and_text_on_a_worker(cluster, monkeypatch, capsys):
     path = record("register-1.pairs", Path(), 0.01)
     force_parts(monkeypatch, 3000)
     code, (run,), errors = analyze(capsys, path, "--from", f"{path}.toml", *on(cluster))
-    assert code == 0 and run["cuts"][0]["cut"] == "in time" and run["cuts"][0]["parts"] > 3, errors
+    assert code == 0 and run["cuts"][0]["cut"] == "by time" and run["cuts"][0]["parts"] > 3, errors
 
 
 def test_many_runs_are_spread(cluster, monkeypatch, capsys):

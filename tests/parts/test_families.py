@@ -204,7 +204,7 @@ def test_a_server_of_other_locks_may_have_released_one_unrecorded():
 def test_locks_whose_holders_repeat_their_state_run_whole():
     lines = [f"{p} lock.keep lock.name={name}" for name in "lk" for p in "ab"]
     (pair,) = compare(written(timed(lines)), 1, check=("lock.mutual-exclusion",))
-    assert pair.cuts == ["whole, on locks and messages"]
+    assert pair.cuts == ["in one part, using only locks and messages"]
 
 
 # Replicated machines, partitions, hash tables and watches

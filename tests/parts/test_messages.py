@@ -89,7 +89,7 @@ def test_ids_that_do_not_grow_are_compared_in_a_pass_of_their_own():
 def test_a_message_that_is_lost_for_good(monkeypatch):
     monkeypatch.setattr(messages, "MIN_IN_FLIGHT", 1)
     lost = [*message(0), message(1)[0], message(2)[0], *chatter(10)]
-    pair = both(written([RELIABLE, *lost], complete=True), "channel.delivery", 6, cut="in time")
+    pair = both(written([RELIABLE, *lost], complete=True), "channel.delivery", 6, cut="by time")
     assert pair.merged.violations_total == pair.whole.violations_total == 2
     assert (
         verdicts(written([RELIABLE.replace("quiescent=true", ""), *lost]), "channel.delivery", 6) == "unknown, unknown"

@@ -276,7 +276,7 @@ def test_a_simulated_run_holds_in_small_windows(settings, kept):
     trace = simulated(1, operations=800, **settings)
     pairs = raft_pairs(trace, 1000, 500)
     assert [verdicts(pair) for pair in pairs.values()] == [(HOLDS, HOLDS)] * 17
-    assert {cut for pair in pairs.values() for cut in pair.cuts} == {"in time, with the ends of the logs"}
+    assert {cut for pair in pairs.values() for cut in pair.cuts} == {"by time, with the ends of the logs"}
     assert max(kept) < len(trace) / 4
 
 
@@ -296,7 +296,7 @@ def test_several_groups_are_judged_whole():
         run(leader, "become_leader", group=group, term=1, role="leader")
     pair = raft_pairs(run.trace(), 1, 0)["election-safety"]
     assert verdicts(pair) == (VIOLATED, VIOLATED)
-    assert pair.cuts == ["whole, on Raft's events"]
+    assert pair.cuts == ["in one part, using only Raft's events"]
     assert pair.merged.violations_total == 1
 
 
@@ -305,8 +305,8 @@ def test_the_cuts_without_parts_give_the_same_results(mutant, monkeypatch):
     monkeypatch.setattr(schedule, "cuts_of", lambda name: [cut for cut in cuts_of(name) if type(cut) is Cut])
     trace = simulated(1, mutant)
     pairs = raft_pairs(trace, 5000, 0)
-    assert pairs["configuration-in-use"].cuts == ["whole, on the servers' changes"]
-    assert pairs["commit-quorum"].cuts == ["whole, on Raft's events"]
+    assert pairs["configuration-in-use"].cuts == ["in one part, using only the servers' changes"]
+    assert pairs["commit-quorum"].cuts == ["in one part, using only Raft's events"]
     for pair in pairs.values():
         assert pair.outcome == "equal", pair
         assert (pair.merged.examined, pair.merged.violations_total) == (

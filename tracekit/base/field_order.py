@@ -26,7 +26,7 @@ def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
                 if isinstance(value, old_types.get(name, ())):
                     raise TypeError(
                         f"argument {position} of {cls.__name__} is {name}, which cannot be {value!r}. The fields were "
-                        f"in another order in the first release; pass those after {last_unmoved} by keyword."
+                        f"in a different order in the first release; pass those after {last_unmoved} by keyword."
                     )
             init(self, *positional, **keywords)
 

@@ -103,5 +103,5 @@ def _blame(entry: EntryPoint, what: str) -> Iterator[None]:
             f"the plugin {_package(entry)} {what}",
             at=f"entry point [{entry.group}] {entry.name} = {entry.value}",
             found=describe_failure(error),
-            help=f"repair or upgrade that package, or remove it: pip uninstall {_package(entry)}",
+            help=f"repair or upgrade that package, or remove it with pip uninstall {_package(entry)}",
         ) from error

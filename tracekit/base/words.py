@@ -22,8 +22,8 @@ def listed(names: Sequence[str], last: str = "and") -> str:
 
 
 def both(names: Sequence[str]) -> str:
-    """``n1 and n2``, or ``n1, at two times,`` if the two names are the same."""
-    return f"{names[0]} and {names[1]}" if names[0] != names[1] else f"{names[0]}, at two times,"
+    """``n1 and n2``, or ``n1, at two different times,`` if the two names are the same."""
+    return f"{names[0]} and {names[1]}" if names[0] != names[1] else f"{names[0]}, at two different times,"
 
 
 def with_subjects(text: str, processes: Container[str]) -> str:
@@ -97,8 +97,8 @@ def parse_duration(text: str) -> float:
     except (ValueError, KeyError):
         seconds = -1.0
     if not 0 <= seconds < 1e9:
-        units = f": {number}ms, {number}s or {number}m" if number == text else "; write 60s, 10m or 5ms"
-        raise ValueError(f"{text!r} {'has no unit' if number == text else 'is no duration'}{units}")
+        units = f"{number}ms, {number}s or {number}m" if number == text else "60s, 10m or 5ms, for example"
+        raise ValueError(f"{text!r} {'has no unit' if number == text else 'is not a valid duration'}; write {units}")
     return seconds
 
 

@@ -113,12 +113,14 @@ def read_baseline(path: Path, create: bool = False) -> Baseline:
     except FileNotFoundError:
         if create:
             return Baseline(path, [])
-        raise TracekitError("TK344", "there is no baseline", at=str(path), help="--update-baseline writes it") from None
+        raise TracekitError(
+            "TK344", "the baseline does not exist", at=str(path), help="add --update-baseline to create it"
+        ) from None
     except (OSError, ValueError) as error:
-        raise TracekitError("TK344", "the baseline cannot be read", at=str(path), found=str(error)) from None
+        raise TracekitError("TK344", "cannot read the baseline", at=str(path), found=str(error)) from None
     if not isinstance(raw, dict) or raw.get("schema") != SCHEMA or not isinstance(raw.get("accepted"), list):
         want = f'{{"schema": "{SCHEMA}", "accepted": [...]}}'
-        raise TracekitError("TK344", "this file is no baseline", at=str(path), want=want)
+        raise TracekitError("TK344", "this file is not a baseline", at=str(path), want=want)
     return Baseline(path, [_entry(entry, f"{path}, entry {k}") for k, entry in enumerate(raw["accepted"], 1)])
 
 
@@ -130,7 +132,7 @@ FIELDS: dict[str, tuple[Callable[[Any], bool], str]] = {
     "paths": (lambda value: _are_names(value) and bool(value), "a list of paths or globs"),
     "check": (lambda value: isinstance(value, str), "the name of a check"),
     "anomalies": (_are_names, "a list of names"),
-    "at_most": (lambda value: value is None or type(value) is int, "a number, or null for any"),
+    "at_most": (lambda value: value is None or type(value) is int, "a number, or null for no limit"),
     "reason": (lambda value: isinstance(value, str | None), "a string"),
 }
 
@@ -138,8 +140,8 @@ FIELDS: dict[str, tuple[Callable[[Any], bool], str]] = {
 def _entry(raw: Any, at: str) -> Entry:
     if not isinstance(raw, dict) or raw.keys() - FIELDS.keys():
         want = f"an object with {', '.join(FIELDS)}"
-        raise TracekitError("TK344", "this is no entry of a baseline", at=at, found=json.dumps(raw)[:200], want=want)
+        raise TracekitError("TK344", "invalid baseline entry", at=at, found=json.dumps(raw)[:200], want=want)
     for key, (fits, want) in FIELDS.items():
         if not fits(raw.get(key)):
-            raise TracekitError("TK344", f"{key} has a wrong value", at=at, found=json.dumps(raw.get(key)), want=want)
+            raise TracekitError("TK344", f"invalid value for {key}", at=at, found=json.dumps(raw.get(key)), want=want)
     return Entry(**raw)

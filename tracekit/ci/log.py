@@ -32,8 +32,10 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     blocks = [f"\n== {run.name}"] if among > 1 else [run.name] if known else []
     if not known:
         blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
-    notes = [("accepted", f"{name} is violated: {why or 'in the baseline'}") for name, why in run.accepted.items()]
-    notes += [("baseline", f"{name}: only {entry} accepted") for name, entry in run.exceeded.items()]
+    notes = [
+        ("accepted", f"{name} is violated: {why or 'listed in the baseline'}") for name, why in run.accepted.items()
+    ]
+    notes += [("baseline", f"{name}: the baseline accepts only {entry}") for name, entry in run.exceeded.items()]
     blocks += ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
     return "\n\n".join(blocks) + "\n" * (among > FEW_RUNS)
 
@@ -68,7 +70,7 @@ def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str
     if wrong is not None:
         parts.append(f"explain: {shell.command('explain', wrong.check)}")
     elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs):
-        parts.append("which fields checks read: tracekit explain mapping")
+        parts.append("fields that checks need: tracekit explain mapping")
     parts.append(f"HTML report: {report or '--report run.html'}")
     return parts if verbose else [*parts, "details: -v"]
 

@@ -130,15 +130,15 @@ class CheckedRun:
         checks = [remaining.get(c.check, c) for c in self.result.required if c.verdict is not Verdict.NOT_APPLICABLE]
         nothing = CheckResult(
             check="nothing-examined",
-            reasons=(Statement(Why.NOTHING_EXAMINED, "no required check examined anything"),),
-            tried=("tracekit explain mapping, for the fields that checks read",),
+            reasons=(Statement(Why.NOTHING_EXAMINED, "no required check found anything to examine"),),
+            tried=("tracekit explain mapping, which lists the fields that checks need",),
         )
         return [self._case(check) for check in causes_first(checks) or [nothing]]
 
     def _case(self, check: CheckResult) -> Case:
         case = Case(self.name, clean(check.check), Status(check.verdict), self.locate(None), seconds=check.seconds)
         if check.check in self.gone:
-            gone = "The violation in the baseline is gone. Remove it with --update-baseline."
+            gone = "The violation in the baseline no longer occurs. Remove it with --update-baseline."
             return replace(case, status=Status.GONE, summary=gone, text=gone)
         if check.verdict is Verdict.HOLDS:
             return case

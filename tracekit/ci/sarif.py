@@ -31,7 +31,7 @@ def render(outcome: Outcome) -> str:
     # GitHub refuses the whole file after an unsuccessful execution. An unreadable input is a result like any other.
     invocation: dict[str, Any] = {"executionSuccessful": True, "exitCode": outcome.exit_code}
     if left := len(cases) - len(results):
-        message = _message(f"{count(left, 'more result')} did not fit into this file.")
+        message = _message(f"{count(left, 'more result')} did not fit in this file.")
         invocation["toolExecutionNotifications"] = [{"level": "warning", "message": message}]
     rules = [_rule(name) for name in sorted({result["ruleId"] for result in results})]
     driver = {"name": "tracekit", "version": TOOL.partition(" ")[2], "rules": rules}

@@ -58,9 +58,9 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         writer.close()
 
     write_whole(path, table)
-    declared = ["what the run declares"] if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other else []
-    aside = [f"what was set aside ({trace.set_aside.count:,})"] if trace.set_aside.count and not doubts else []
-    return tuple(f"{what}: CSV has no place for it" for what in (*declared, *aside))
+    declared = ["the run's declarations"] if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other else []
+    aside = [f"the list of skipped rows ({trace.set_aside.count:,})"] if trace.set_aside.count and not doubts else []
+    return tuple(f"{what}, which CSV cannot store" for what in (*declared, *aside))
 
 
 def _strings(trace: Trace, doubts: str) -> Iterator[pa.Array]:
@@ -116,7 +116,7 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
 
 EXPORT = Export(
     name="tracekit-csv",
-    summary="CSV with the schema's columns; lists as JSON text; without what the run declares",
+    summary="CSV with tracekit's columns and lists as JSON, but without the run's declarations",
     endings=(".csv",),
     write=write,
 )

@@ -32,4 +32,4 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     return ("times, and fields that are not in an event's description (graphml has them)", DECLARATIONS)
 
 
-EXPORT = diagram("dot", "the graph of happens-before for Graphviz", (".dot", ".gv"), draw, "dot -Tsvg -O {}")
+EXPORT = diagram("dot", "the happens-before graph, for Graphviz", (".dot", ".gv"), draw, "dot -Tsvg -O {}")

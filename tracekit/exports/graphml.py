@@ -59,6 +59,6 @@ def _value(value: Any) -> Any:
 
 
 EXPORT = diagram(
-    "graphml", "the graph of happens-before with all fields of the events", (".graphml",), draw,
+    "graphml", "the happens-before graph, with all fields of each event", (".graphml",), draw,
     "open {} with networkx.read_graphml, Gephi or yEd",
 )  # fmt: skip

@@ -48,7 +48,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     if not len(operations):
         raise TracekitError(
             "TK242", "the run has no client operations, and a Jepsen history holds nothing else", at=trace.path,
-            help="a mapping says which lines or spans are operations: tracekit explain mapping",
+            help="use a mapping to say which lines or spans are operations; see tracekit explain mapping",
         )  # fmt: skip
     # Entry 2k is the invocation of operation k, and 2k + 1 its completion. Operations that touch are concurrent.
     times = np.stack([operations.start, np.maximum(operations.start, operations.end)], axis=1).ravel()
@@ -147,11 +147,11 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     notes = {
         f"{count(len(trace) - len(rows), 'event')} other than client operations": len(rows) < len(trace),
         f"these fields: {listed(fields)}": fields,
-        "whole sessions: a client gets a new process number after an unknown outcome or an overlapping call": split,
-        f"the start of {count(early, 'operation')} without an invocation: written as the start of the run": early,
-        f"how far the clients' clocks differ: {risk}": operations.real_time.skew_ns != 0,
-        f"that parts of the recording are missing or unclear: {risk}": unsure,
-        "what the run declares (model, initial values, claims)": True,
+        "full sessions (a client gets a new process number after an unknown outcome or an overlapping call)": split,
+        f"the start of {count(early, 'operation')} without an invocation (the start of the run is used instead)": early,
+        f"the clock skew between clients, so {risk}": operations.real_time.skew_ns != 0,
+        f"the fact that parts of the recording are missing or unclear, so {risk}": unsure,
+        "the run's declarations (model, initial values, claims)": True,
     }
     return tuple(note for note, applies in notes.items() if applies)
 
@@ -162,12 +162,12 @@ def _unknown_to_elle(steps: ListColumn | None, operations: Operations) -> Iterat
         return
     names = pc.unique(steps.items["f"].to_arrow().cast(pa.string())).drop_null().to_pylist()
     if others := sorted(name for name in names if meaning_of(name) not in ELLE):
-        yield f"the meaning of {listed(others)}: Elle knows only reads, writes and appends"
+        yield f"the meaning of {listed(others)} (Elle knows only reads, writes and appends)"
     has_steps = np.append(steps.present, False)
     if plain := int((~has_steps[operations.invoke] & ~has_steps[operations.completion]).sum()):
-        yield f"the steps of {count(plain, 'operation')} outside transactions: Elle reads only transactions"
+        yield f"the steps of {count(plain, 'operation')} outside transactions (Elle reads only transactions)"
     if "version" in steps.items and steps.items["version"].present.any():
-        yield "the versions of values: Elle infers their order, and may decide less"
+        yield "the versions of values (Elle infers their order, and may find fewer anomalies)"
 
 
 EXPORT = Export(

@@ -86,7 +86,7 @@ def _is_canonical(text: str) -> bool:
 
 EXPORT = Export(
     name="tracekit-jsonl",
-    summary="JSON Lines with the schema's columns, as the Recorder writes them: holds everything",
+    summary="tracekit's own JSON Lines, as written by the Recorder (lossless)",
     endings=(".jsonl", ".ndjson"),
     write=write,
 )

@@ -33,7 +33,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
     write_whole(path, lambda file: file.write(text.encode()))
     left_out = ["times, and fields that are not in an event's description", DECLARATIONS]
     if faults := len(window.rows) - len(rows):
-        left_out.append(f"{count(faults, 'fault')}: faults have no place in the causal order")
+        left_out.append(f"{count(faults, 'fault')} (faults are not part of the causal order)")
     if width < LABEL_WIDTHS[0]:
         left_out.append(f"the ends of labels longer than {width} characters, to stay within Mermaid's limit")
     return tuple(left_out)

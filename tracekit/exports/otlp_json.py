@@ -126,7 +126,7 @@ def _since_1970(start: pa.Array, end: pa.Array, left_out: list[str]) -> tuple[pa
     """Formats times as strings, shifting those without a date. OTLP reads 0 as missing, and has no negative times."""
     first = pc.min(start).as_py()
     if first is not None and first < YEAR_2000:
-        left_out.append("the date, which is not recorded: the run starts on 1 January 2000")
+        left_out.append("the date, which is not recorded (the run is shown as starting on 1 January 2000)")
         start, end = (pc.add(pc.subtract(times, first), YEAR_2000) for times in (start, end))
     return concatenate(start.view(pa.uint64())), concatenate(end.view(pa.uint64()))
 
@@ -149,7 +149,7 @@ def _links(spans: int, owners: pa.Array, requests: pa.Array, ids: pa.Array) -> p
 
 EXPORT = Export(
     name="otlp-json",
-    summary="OpenTelemetry's spans as JSON, an export request a line",
+    summary="OpenTelemetry spans as JSON, with one export request per line",
     endings=(".otlp.json",),
     write=write,
     next_step="open {} in Jaeger, or post each of its lines to a collector's /v1/traces",

@@ -17,7 +17,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
 EXPORT = Export(
     name="parquet",
-    summary="the native trace (tracekit explain trace-format): holds everything",
+    summary="tracekit's own trace format (lossless)",
     endings=(".parquet",),
     write=write,
 )

@@ -41,12 +41,12 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         if not NAME.fullmatch(name):
             raise TracekitError(
                 "TK112", "ShiViz cannot read the name of a process", at=repr(name),
-                want="a name without blanks and braces",
+                want="a name without spaces or braces",
             )  # fmt: skip
     order = Execution(trace).happens_before
     if len(order.unordered):
         raise TracekitError(
-            "TK113", "the recorded order has a cycle: no clocks can show it",
+            "TK113", "the recorded order has a cycle, which vector clocks cannot represent",
             at=trace.event(int(order.unordered[0])), found=f"{len(order.unordered):,} events on a cycle or after one",
         )  # fmt: skip
     program = Execution(trace).program_order
@@ -63,8 +63,8 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
 
     write_whole(path, log)
     faults = len(trace) - len(rows)
-    kept = [] if not faults else [f"{faults:,} faults, which stand outside of all order"]
-    return (*kept, "columns but the events' text; what the run declares: ShiViz has no place for them")
+    kept = [] if not faults else [f"{faults:,} faults (they are not part of the causal order)"]
+    return (*kept, "all columns except each event's text, and the run's declarations, which ShiViz cannot store")
 
 
 def _clocks(vectors: np.ndarray[tuple[int, ...], np.dtype[np.int64]], processes: tuple[str, ...]) -> pa.Array:

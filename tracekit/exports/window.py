@@ -20,8 +20,8 @@ from tracekit.formats.tracing.span_table import cells
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-DECLARATIONS = "what the run declares (claims, bounds, coverage)"
-MEANING = "what fields mean: viewers show them, but checks need the original file"
+DECLARATIONS = "the run's declarations (claims, bounds, coverage)"
+MEANING = "the meaning of fields (viewers show them, but checks need the original file)"
 MIN_GAP_NS = 2
 """Simultaneous events are moved this many nanoseconds apart."""
 
@@ -76,9 +76,13 @@ class Window:
                 return column.values
         index = self.trace.get("index")
         if index is not None and index.present[self.rows].all() and not len(self.sends):
-            self.left_out.append("real times, which not all events have: a millisecond stands for one step of `index`")
+            self.left_out.append(
+                "real times, which not all events have (each step of `index` is shown as a millisecond)"
+            )
             return np.asarray(index.values * 10**6)
-        self.left_out.append("real times, which not all events have: a millisecond stands for one step of Lamport time")
+        self.left_out.append(
+            "real times, which not all events have (each step of Lamport time is shown as a millisecond)"
+        )
         return self.execution.happens_before.lamport(np.arange(len(self.trace))) * 10**6
 
     def labels(self, rows: Rows) -> pa.Array:

@@ -251,7 +251,7 @@ class Backlog:
             return
         # In a numbered log, `seq` shows what is lost.
         if not (self.rows.numbered or past.lost_send) and len(lost := np.flatnonzero(chosen & self._awaits_send)):
-            why = f"the send of what {self.rows.event(int(lost[0]))} received is missing"
+            why = f"the send of the message that {self.rows.event(int(lost[0]))} received is missing"
             past.lost_send = Statement(Why.EVENTS_MISSING, why)
         wanted = np.zeros(len(self._traffic), np.bool_)
         wanted[self._messages.sends] = wanted[self._messages.orphans] = True

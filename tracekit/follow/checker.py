@@ -122,7 +122,7 @@ class Checker:
         times = readings(rows, clock)
         for group, merged in violated:
             if len(late := np.flatnonzero((times > EARLIEST) & (times < merged.moments[0]) & group.cut.rows(rows))):
-                why = f"{rows.event(int(late[0]))} happened earlier and was logged only later"
+                why = f"{rows.event(int(late[0]))} happened earlier than the violation but was logged later"
                 merged.excuse(Statement(Why.ORDER_UNKNOWN, why))
 
     def advance(self) -> tuple[list[Violation], bool]:
@@ -303,7 +303,7 @@ def feed(group: Group, rows: Trace, job: Job, final: bool) -> list[Violation]:
     try:
         return group.feed(_described(rows, job), job, final)
     except MemoryError:
-        group.stop(Statement(Why.MEMORY, "its events take more memory than there is"), MORE_MEMORY)
+        group.stop(Statement(Why.MEMORY, "this check's events do not fit in memory"), MORE_MEMORY)
         return []
 
 

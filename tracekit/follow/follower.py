@@ -209,13 +209,13 @@ class Follower:
             if log.lost:
                 self._tell_once(_describe_loss(log))
             if log.is_left_behind:
-                self._tell_once(f"too many events wait for {log.name}, so they are judged without its next lines")
+                self._tell_once(f"too many events are waiting for {log.name}, so they are checked without it")
         for group in self.checker.progress.groups:
             if group.stopped and (names := [name for name in group.names if name in self.checker.required]):
                 sums = group.findings[names[0]].sums
                 steps = "".join(f". Try: {step}" for step in sums.tried[:1])
                 what = listed(names) if len(names) < 4 else f"{names[0]} and {count(len(names) - 1, 'other check')}"
-                self._tell_once(f"UNKNOWN from here on: {what}: {sums.reasons[0]}{steps}")
+                self._tell_once(f"{what} will be UNKNOWN from here on: {sums.reasons[0]}{steps}")
 
     def _status(self, is_behind: bool) -> Status:
         going = {log.name: self.inputs[log.name] for log in self.logs if not log.has_ended and not log.has_more}
@@ -246,7 +246,9 @@ class Follower:
         self._print(violation for violation in result.violations if violation.check in own)
         violated = {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
         for name in sorted(set(self.checker.progress.printed.values()) - violated):
-            notes.append(f"what was printed about {name} is withdrawn: later lines explain it or put it in doubt")
+            notes.append(
+                f"the violation of {name} printed above is withdrawn, because later lines explain it or put it in doubt"
+            )
         notes += [_describe_loss(log) for log in self.logs if log.lost]
         for note in (*result.notes, *notes):
             self._tell_once(note)

@@ -22,8 +22,8 @@ from tracekit.parts.windows import Windows
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.trace import Trace
 
-AFTERWARDS = "analyze the logs without --follow when they have ended"
-MORE_MEMORY = "allow more with --max-memory"
+AFTERWARDS = "analyze the logs without --follow once they are complete"
+MORE_MEMORY = "raise --max-memory"
 
 
 @dataclass
@@ -50,7 +50,10 @@ class Collected:
         self.pieces.append(new)
         self.needed_bytes, self.largest = self.needed_bytes + analysis_bytes(new), self.largest + len(new)
         if self.needed_bytes > self.max_bytes:
-            why = f"it cannot be cut in time, and its {self.largest:,} events need more than {size(self.max_bytes)}"
+            why = (
+                f"this check cannot be split into time windows, and its {self.largest:,} events need more than "
+                f"{size(self.max_bytes)}"
+            )
             self.stop(Statement(Why.MEMORY, why), MORE_MEMORY, AFTERWARDS)
         elif final:
             part = self._part(self.pieces, job)
@@ -128,11 +131,13 @@ def assign(groups: list[Group], names: Collection[str], sample: Execution, seen:
     """
     for group in groups:
         if not group.stopped and not group.cut.fits(sample):
-            why = Statement(Why.OTHER_PART, "later events show that the run cannot be cut as its start suggested")
+            why = Statement(
+                Why.OTHER_PART, "later events show that the run cannot be split in the way that its start suggested"
+            )
             for merged in group.findings.values():
                 merged.excuse(why)
             group.stop(why, AFTERWARDS)
-    late = Statement(Why.OTHER_PART, "its events began after earlier ones, which it may depend on, were forgotten")
+    late = Statement(Why.OTHER_PART, "this check may depend on events that were discarded before its own events began")
     for name in sorted(set(names).difference(*(group.names for group in groups))):
         cut = best_cut(name, sample)
         has_missed = seen is not None and bool(cut.rows(seen).any())

@@ -98,7 +98,7 @@ class Input:
         self._has_caught_up |= not chunk.has_more
         data, self._unread = self._unread + chunk.data, b""
         if data.startswith(MAGIC) and isinstance(self._reader, LogReader) and not self._reader.consumed:
-            hint = "leave out --follow, or record JSON Lines"
+            hint = "remove --follow, or record JSON Lines"
             raise TracekitError("TK346", "Parquet cannot be read while it grows", at=str(self.path), help=hint)
         if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
             data = b"\n"

@@ -56,9 +56,9 @@ class WindowsByKey(Windows):
                 self.shelf[-2:] = [compacted(stack(self.shelf[-2:]))]
         if (rows := sum(map(len, self.shelf))) > CHEAPER * self.max_kept:
             why = (
-                f"later events may depend on {rows:,} earlier ones, and there is memory for {CHEAPER * self.max_kept:,}"
+                f"later events may depend on {rows:,} earlier ones, but only {CHEAPER * self.max_kept:,} fit in memory"
             )
-            self.stop(Statement(Why.MEMORY, why), "allow more with --max-memory")
+            self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
         self.shelf = [] if self.stopped else self.shelf
         return violations
 
@@ -100,5 +100,5 @@ def _reword(violation: Violation) -> Violation:
     """A window cannot tell a value that nobody wrote from one that it has forgotten."""
     if violation.anomaly != "unwritten-value":
         return violation
-    sentence = "Only recent operations were kept. If an older one wrote it, the value had been overwritten since."
+    sentence = "Only recent operations were kept. If an older one wrote this value, it has since been overwritten."
     return replace(violation, summary=f"{violation.summary} {sentence}")

@@ -85,7 +85,7 @@ class Tail:
             return self._read(size)
         except OSError as error:
             at = str(error.filename or self.path)
-            raise TracekitError("TK101", "the log cannot be read", at=at, found=error.strerror) from None
+            raise TracekitError("TK101", "cannot read the log", at=at, found=error.strerror) from None
 
     def _read(self, size: int) -> Chunk:
         if self._file is None and not self.find_position():

@@ -73,7 +73,9 @@ class StateFile:
             lock(self._lock, path)
         except TracekitError:
             os.close(self._lock)
-            raise self._refusal("another tracekit is using this state", "stop it, or name another file") from None
+            raise self._refusal(
+                "another tracekit process is using this state file", "stop it, or name another file"
+            ) from None
         for partial in path.parent.glob(f"{escape(path.name[:50])}.????????.partial"):  # from a kill while saving
             partial.unlink(missing_ok=True)
 
@@ -84,7 +86,7 @@ class StateFile:
         except FileNotFoundError:
             return None
         except OSError as error:
-            raise self._refusal("the state cannot be read", "name another file", error.strerror) from None
+            raise self._refusal("cannot read the state file", "name another file", error.strerror) from None
         if not data:
             return None
         line, _, rest = data.partition(b"\n")
@@ -92,14 +94,14 @@ class StateFile:
         try:
             return _unpack(rest, head["sizes"], head["checksum"])
         except (ValueError, LookupError, TypeError, AttributeError, pa.ArrowException):
-            raise self._refusal("the state is damaged", "delete it to start from the beginning") from None
+            raise self._refusal("the state file is damaged", "delete it to start from the beginning") from None
 
     def _read_head(self, line: bytes) -> dict[str, Any]:
         head = None
         with suppress(ValueError, RecursionError):
             head = json.loads(line)
         if not isinstance(head, dict) or not str(head.get("schema")).startswith("tracekit.state/"):
-            raise self._refusal("this file is not a state of --follow", "name another file")
+            raise self._refusal("this is not a state file saved by --follow", "name another file")
         differences = {
             "schema": "in another format", "tool": "by another version of tracekit", "logs": "for other logs",
             "settings": "with other settings",

@@ -94,9 +94,11 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
             results[name] = answer
     left_out = sorted(applicable.keys() - results.keys() - (required - checker.measuring))
     results |= dict.fromkeys(checker.measuring & required, CheckResult(applicable=False))
-    why = Statement(Why.OTHER_PART, "in a long run that is followed, it is decided only by consistency.linearizable")
+    why = Statement(
+        Why.OTHER_PART, "when following a long run, this check can only be derived from consistency.linearizable"
+    )
     results |= {name: CheckResult(reasons=(why,), tried=(AFTERWARDS,)) for name in required - results.keys()}
-    phrases = [f"{', '.join(left_out)}: not followed, since they decide nothing (--all follows them)"]
+    phrases = [f"{', '.join(left_out)} (optional, so not followed without --all)"]
     not_checked = (*(phrases if left_out else ()), *describe_unchecked(applicable, sample, [], 0))
     result = conclude(request, sample, request.label(results, required, sample), not_checked, "")
     events = sum(log.events for log in logs)

@@ -48,7 +48,7 @@ COMMON_NAME = re.compile(
     r"|vault|(redis-)?sentinel|kafka|zookeeper|kube-[a-z-]+|manager"
 )
 """Matches the names that a log has on every server."""
-SPLIT = "put each server's log into a file of its own"
+SPLIT = "put each server's log in a separate file"
 NEAREST, ABOVE, BELOW, NOBODY, APART = range(5)
 """Who gets the lines whose server is in doubt. With `APART`, each start in a log without names is another server."""
 
@@ -168,21 +168,21 @@ def _is_crowded(name: Int64, piece: Int64, time: Int64, first: Int64) -> Bool:
 
 def guess_pieces() -> Guess:
     """The guess that the pieces of a file which name no server are from different ones."""
-    chosen = "a file holds the logs of several servers or starts, and some do not say whose"
-    return Guess(Assumed.READER, chosen, "from captions, process ids and times", SPLIT)
+    chosen = "one file holds the logs of several servers or restarts, some of which do not name their server"
+    return Guess(Assumed.READER, chosen, "inferred from headings, process ids and times", SPLIT)
 
 
 def guess_restarts(place: str, reread: Callable[[int], Trace]) -> Guess:
     """The guess that a log without names is from one server, although it starts again at `place`."""
-    evidence = f"a process starts at {place}, and no line says which"
-    advice = "put the log of each start into a file of its own"
-    other = Alternative("each start is another server", evidence, advice, partial(reread, APART), reverses=(PASS,))
+    evidence = f"a process starts at {place}, and no line says which server it is"
+    advice = "put the log of each start in a separate file"
+    other = Alternative("each start is a different server", evidence, advice, partial(reread, APART), reverses=(PASS,))
     return Guess(Assumed.READER, "a log that starts twice is from one server", "assumed", advice, [other])
 
 
 def guess_authors(place: str, reread: Callable[[int], Trace]) -> Guess:
     """The guess about doubtful lines, of which `place` is the first. `reread` gives the trace under another reading."""
-    evidence = f"{place} does not say which server wrote it, and the lines around it are from two"
+    evidence = f"{place} does not say which server wrote it, and the lines around it are from different servers"
     readings = (
         (ABOVE, "such lines belong to the server above them", (PASS, VIOLATION)),
         (BELOW, "such lines belong to the server below them", (PASS, VIOLATION)),

@@ -75,14 +75,14 @@ NEED_ELECTIONS = ("raft.leader-quorum", "raft.one-vote-per-term", "raft.vote-up-
 """A service's first leader is appointed, so a whole run may have no election."""
 INFERRED = (
     Guess(
-        Assumed.READER, "messages matched by content: the k-th received of identical ones follows the k-th sent",
-        "if none is duplicated", "",
+        Assumed.READER, "messages are matched by content, and identical ones arrive in the order sent",
+        "assuming that none is duplicated", "",
     ),
-    "terms of log entries rebuilt by replay of lengths and messages; their commands are not recorded",
+    "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
 )  # fmt: skip
 VOTES_INFERRED = Guess(
     Assumed.READER, "a vote that a candidate received was sent when the voter first got its request",
-    "voters do not log it", "",
+    "voters do not log their votes", "",
 )  # fmt: skip
 
 
@@ -358,7 +358,7 @@ class _Node:
 
 FORMAT = Format(
     name=NAME,
-    summary="Raft trace of CCF (JSON lines, tag raft_trace or tla)",
+    summary="CCF's Raft trace (JSON lines, tag raft_trace or tla)",
     can_read=can_read,
     read=read,
     scattered=True,

@@ -50,8 +50,8 @@ def limit_expansion(size: int, compressed: int, at: str) -> None:
     """Raises TracekitError TK117 if contents are too large for the compressed file or archive that holds them."""
     if size > (limit := max(SMALL, MAX_RATIO * compressed)):
         raise TracekitError(
-            "TK117", "the file expands more than any log does", at=at,
-            found=f"{compressed:,} bytes that hold more than {limit / 1e6:,.0f} MB",
+            "TK117", "the file's compression ratio is too high for a log", at=at,
+            found=f"{compressed:,} bytes that expand to more than {limit / 1e6:,.0f} MB",
             want=f"at most {MAX_RATIO:,} times the size of the file",
             help="if you trust it, unpack it and name the files that you need",
         )  # fmt: skip
@@ -88,10 +88,10 @@ class _Decompressed(io.RawIOBase):
         try:
             self.rest = self.rest or memoryview(next(self.blocks, b""))
         except EOFError:
-            summary = f"the {self.compression} data end too early"
+            summary = f"the {self.compression} data is truncated"
             raise TracekitError("TK202", summary, at=self.at, help="the copy may be incomplete") from None
         except (OSError, zlib.error) as error:
-            summary = f"the {self.compression} data are damaged"
+            summary = f"the {self.compression} data is damaged"
             raise TracekitError("TK202", summary, at=self.at, found=str(error), help="copy the file again") from None
         size = min(len(buffer), len(self.rest))
         self.given += size

@@ -101,7 +101,7 @@ def read(text: str, position: int) -> tuple[Any, int]:
         position = skip_space(text, position)
         match = _TOKEN.match(text, position)
         if match is None:
-            raise EdnError("the text ends inside a form" if position >= len(text) else "no form begins here")
+            raise EdnError("the text ends inside a form" if position >= len(text) else "expected a form here")
         position = match.end()
         group, token = str(match.lastgroup), match[str(match.lastgroup)]
         if group in ("open", "discard", "tag"):
@@ -111,7 +111,7 @@ def read(text: str, position: int) -> tuple[Any, int]:
         elif group == "close":
             frame = stack.pop()
             if not stack or _CLOSING.get(frame.opened[-1:]) != token:
-                raise EdnError(f"a {token} that closes nothing")
+                raise EdnError(f"unmatched {token}")
             _deliver(stack, _collection(frame))
         elif token.startswith("0x") and len(stack) > 1 and stack[-2].opened == "#object":  # the object's address
             _deliver(stack, token)
@@ -165,7 +165,7 @@ def _unescape(match: re.Match[str]) -> str:
     if len(escape) == 5:
         return chr(int(escape[1:], 16))
     if escape not in _ESCAPES:
-        raise EdnError(f"no string has the escape \\{escape}")
+        raise EdnError(f"invalid string escape \\{escape}")
     return _ESCAPES[escape]
 
 
@@ -225,7 +225,7 @@ def _tagged_to_plain(value: Tagged) -> Any:
     if value.tag == "{":
         plain = {_key(key): _to_plain(item) for key, item in value.value}
         if len(plain) != len(value.value):
-            raise EdnError("two keys of a map are the same in JSON")
+            raise EdnError("two keys of a map become the same key in JSON")
         return plain
     if value.tag == "{}":
         return sorted((_to_plain(item) for item in value.value), key=json_text)

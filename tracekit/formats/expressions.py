@@ -88,10 +88,12 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
     if count_all and not groups:
         groups, written = ["_0"], f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))
-    problem = f"longer than {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
+    problem = f"at most {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
     if problem:
         missing = NOT_IN_RE2.search(text)
-        advice = f"{missing[0]} is left out of RE2, which answers in linear time; say it without" if missing else None
+        advice = (
+            f"rewrite it without {missing[0]}, which the linear-time engine RE2 does not support" if missing else None
+        )
         raise unusable(text, at, problem, advice)
     lacking = [name for name in wanted if name not in groups]
     if lacking:
@@ -104,16 +106,16 @@ def compile_expression(text: str, wanted: Collection[str], at: str, *, unnamed: 
 
 def unusable(text: str, at: str, problem: str, help: str | None = None) -> TracekitError:
     """Returns error TK203 for an expression that cannot be compiled."""
-    summary = "the regular expression cannot be used"
+    summary = "invalid regular expression"
     return TracekitError("TK203", summary, at=at, found=text[:200], want=problem, help=help)
 
 
 def re2_problem(expression: Expression) -> str:
     """Returns why RE2 rejects the expression, or an empty string if it accepts it."""
     if len(set(expression.groups)) < len(expression.groups):
-        return "each name for one group only"
+        return "a different name for each group"
     try:
         expression.found_in(pa.array([""]))
     except (pa.ArrowInvalid, UnicodeEncodeError) as error:
-        return str(error).removeprefix("Invalid regular expression: ")
+        return f"valid syntax ({str(error).removeprefix('Invalid regular expression: ')})"
     return ""

@@ -57,7 +57,7 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
     if len(expression.groups) > MAX_GROUPS:
         raise TracekitError(
             "TK203", "the regular expression has too many named groups", at=at, found=f"{len(expression.groups)}",
-            want=f"at most {MAX_GROUPS}", help="(?:...) groups without a name",
+            want=f"at most {MAX_GROUPS}", help="use (?:...) for groups that need no name",
         )  # fmt: skip
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
     if len(cuts) == 2 or not expression.local:

@@ -163,7 +163,10 @@ class Text:
                 piece = self._piece(number, self._first_lines[number], raw)
                 if len(raw) != self._sizes[number] or piece.lines != lines[number]:
                     raise TracekitError(
-                        "TK101", "the file changed while it was read", at=str(self.path), help="analyze a copy of it"
+                        "TK101",
+                        "the file changed while it was being read",
+                        at=str(self.path),
+                        help="analyze a copy of it",
                     )
                 yield piece
 

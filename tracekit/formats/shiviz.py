@@ -101,8 +101,8 @@ def read(path: Path) -> list[Trace]:
         expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)
     except TimeoutError:
         raise TracekitError(
-            "TK203", f"the regular expression was not through the log after {allowed:.0f} s", at=str(path),
-            found=first_line(data), help=r"let it end with its line: .* instead of (.|\s)* or [\s\S]*",
+            "TK203", f"the regular expression timed out after {allowed:.0f} s", at=str(path),
+            found=first_line(data), help=r"keep each match within its line by using .* instead of (.|\s)* or [\s\S]*",
         ) from None  # fmt: skip
     feeds = offsets_of(b"\n", data)
     traces = []
@@ -114,7 +114,7 @@ def read(path: Path) -> list[Trace]:
         run = Run(other={"execution": label}) if label else Run()
         traces.append(rejects.close(_trace(path, name, matches, feeds, rejects, run, inferred), CLUES))
     if not any(len(trace) for trace in traces):
-        raise wrong_format(path, NAME, first_line(data), f"events that {expression.text} finds")
+        raise wrong_format(path, NAME, first_line(data), f"events that match {expression.text}")
     return traces
 
 
@@ -242,7 +242,7 @@ def _validate_events(hosts: Column, clocks: Clocks, lines: Int64, text: Callable
     good = np.ones(len(hosts), np.bool_)
     for mask, reason in (
         (~hosts.present, "the event has no host"),
-        (clocks.bad, "the clock is not a JSON object of whole numbers"),
+        (clocks.bad, "the clock is not a JSON object of integers"),
         (~own, "the clock does not name its own host"),
     ):
         rows = np.flatnonzero(mask & good)
@@ -265,7 +265,7 @@ def _nanoseconds(column: Column) -> Column | None:
 
 FORMAT = Format(
     name=NAME,
-    summary="ShiViz logs with vector clocks, also GoVector's and TSViz's",
+    summary="ShiViz logs with vector clocks, including those of GoVector and TSViz",
     can_read=can_read,
     read=read,
     example='Sending put request\nclient {"client": 2, "server": 1}',

@@ -140,7 +140,7 @@ def size_of(path: Path) -> tuple[int, bool]:
 
 
 def _unreadable(path: Path, error: OSError) -> TracekitError:
-    return TracekitError("TK101", "the file cannot be read", at=str(path), found=str(error.strerror))
+    return TracekitError("TK101", "cannot read the file", at=str(path), found=str(error.strerror))
 
 
 def as_utf8(data: bytes, encoding: str = "") -> bytes:
@@ -248,18 +248,18 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
     """Returns error TK201: the file as a whole is not in this format."""
     return TracekitError(
         "TK201",
-        f"the file is not of the format {name}",
+        f"the file is not in the {name} format",
         at=str(path),
         found=found,
         want=want,
-        help="without --from the format is recognised by content; tracekit list formats shows all of them",
+        help="omit --from to detect the format from the content, or see tracekit list formats",
     )
 
 
 def first_line(data: bytes) -> str:
     """Describes the start of a file for an error message, usually by its first non-blank line."""
     if is_binary(data):
-        return "no text, but binary data"
+        return "binary data"
     return shorten(_first_filled_line(data)) or ("only blank lines" if data else "an empty file")
 
 

@@ -93,7 +93,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
         return "an event, a node or a packet is missing"
     clock = packet.get("vc")
     if not isinstance(clock, dict) or not all(type(n) is int and 0 <= n < 2**63 for n in clock.values()):
-        return "the vector clock is no object of whole numbers"
+        return "the vector clock is not an object of integers"
     if str(row["node"]) not in clock:
         return "the clock does not name its own node"
     return row
@@ -148,7 +148,7 @@ def _scalars(values: list[Any]) -> AnyColumn:
 
 FORMAT = Format(
     name=NAME,
-    summary="JSON Lines of messages with vector clocks, as TLA+ trace validation of EWD998 reads them",
+    summary="JSON Lines of messages with vector clocks, as used for TLA+ trace validation of EWD998",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

@@ -208,5 +208,5 @@ def _describe_convention(names: Sequence[str], process: NDArray[np.int32], own: 
     first = np.full(len(names), np.iinfo(np.int64).max)
     np.minimum.at(first, process, own)
     starts = np.unique(first[np.unique(process)]).tolist()
-    what = f"{starts[0]}" if len(starts) == 1 else f"{starts[0]} to {starts[-1]}, not everywhere the same"
-    return ("program order: each process's own clock component", f"clocks: a process's first event has {what}")
+    what = f"{starts[0]}" if len(starts) == 1 else f"{starts[0]} to {starts[-1]}, depending on the process"
+    return ("each process's events are ordered by its own clock component", f"vector clocks start at {what}")

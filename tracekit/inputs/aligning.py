@@ -116,7 +116,7 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
         steps = [k * period for k in range(-MAX_DAYS, MAX_DAYS + 1) if k and abs(apart - k * period) <= slack]
         if gap > period // 4:
             steps.append(period if apart > 0 else -period)
-        moves = dict.fromkeys(steps, ("its times fit there just as well", 'date = "YYYY-MM-DD"'))
+        moves = dict.fromkeys(steps, ("its times fit another day just as well", 'date = "YYYY-MM-DD"'))
     hours = nearest_multiple(apart, HOUR)
     is_local = _fact(log, "local_times") or _fact(fixed, "local_times")
     reach = (target[1] - target[0] + last - first) // 2 + HOUR // 60
@@ -124,7 +124,7 @@ def _beside(log: Trace, times: tuple[int, int], period: int, fixed: Trace, targe
         moves[hours] = f"it is almost exactly {count(abs(hours) // HOUR, 'hour')} apart from {other}", 'zone = "+HH:MM"'
     guesses = [
         Guess(
-            Assumed.READER, f"{name} and {other} use the same {'zone' if ns == hours else 'day'}", "assumed",
+            Assumed.READER, f"{name} and {other} use the same {'time zone' if ns == hours else 'day'}", "assumed",
             f"write {line} in their mapping",
             [Alternative(
                 f"the times of {name} are {count(abs(ns) // HOUR, 'hour')} {'behind' if ns > 0 else 'ahead'}", evidence,

@@ -119,12 +119,16 @@ def read_config(path: Path, trusted: bool = True) -> Config:
         table = parse_shallow(tomllib.loads, text)
     except (OSError, ValueError) as error:
         found = error.strerror if isinstance(error, OSError) else str(error)
-        hint = "correct the file, or do without it: --no-config"
-        raise TracekitError("TK340", "the settings cannot be read", at=str(path), found=found, help=hint) from None
+        hint = "correct the file, or ignore it with --no-config"
+        raise TracekitError(
+            "TK340", "cannot read the configuration file", at=str(path), found=found, help=hint
+        ) from None
     prefix = "tool.tracekit" if path.name == "pyproject.toml" else ""
     for key in prefix.split(".") if prefix else ():
         if not isinstance(table := table.get(key, ""), dict):
-            raise TracekitError("TK340", "the file has no settings", at=str(path), want="a table [tool.tracekit]")
+            raise TracekitError(
+                "TK340", "the file has no tracekit settings", at=str(path), want="a [tool.tracekit] table"
+            )
     return _Parser(path, text.split("\n"), trusted).config(table, prefix)
 
 
@@ -184,7 +188,7 @@ class _Parser:
             try:
                 return parse_duration(str(value))
             except ValueError:
-                raise self.wrong_value(key, 'a duration with its unit: "5ms", "60s", "10m"') from None
+                raise self.wrong_value(key, 'a duration with a unit, such as "5ms", "60s" or "10m"') from None
         if key in CHOICES and value not in CHOICES[key]:
             raise self.wrong_value(key, listed([f'"{choice}"' for choice in CHOICES[key]], "or"))
         text = self.text(key, value)
@@ -192,7 +196,7 @@ class _Parser:
 
     def assumptions(self, facts: Any) -> Any:
         if not isinstance(facts, dict):
-            raise self.wrong_value("assume", "a table: assume.channels.fifo = true")
+            raise self.wrong_value("assume", "a table, as in assume.channels.fifo = true")
         self.check_keys(facts, ASSUMPTIONS)
         for key, value in facts.items():
             try:
@@ -220,7 +224,7 @@ class _Parser:
         file = self.file("baseline", name)
         target = Path(os.path.realpath(file))
         if not (os.path.exists(target) or target.suffix == ".json" or self.path.parent.resolve() in target.parents):  # noqa: PTH110 (it never raises)
-            self.require_trust("baseline", "create a file outside their folder")
+            self.require_trust("baseline", "create a file outside its folder")
         return file
 
     def file(self, key: str, name: str) -> str:
@@ -234,8 +238,8 @@ class _Parser:
 
     def require_trust(self, key: str, action: str) -> None:
         if not self.trusted:  # the folder may be an archive of logs from a stranger
-            hint = f"if you trust it: --config {quoted(str(self.path))}; else: --no-config"
-            raise TracekitError("TK342", f"these settings would {action}", at=self.at(key), help=hint)
+            hint = f"if you trust it, add --config {quoted(str(self.path))}; otherwise add --no-config"
+            raise TracekitError("TK342", f"this configuration file would {action}", at=self.at(key), help=hint)
 
     def resolve(self, name: str) -> str:
         return str(self.path.parent / name)
@@ -261,7 +265,7 @@ class _Parser:
                 )
 
     def wrong_value(self, key: str, want: str | None) -> TracekitError:
-        return TracekitError("TK341", f"{key} has a wrong value", at=self.at(key), want=want)
+        return TracekitError("TK341", f"invalid value for {key}", at=self.at(key), want=want)
 
     @contextmanager
     def pointing_at(self, key: str) -> Iterator[None]:

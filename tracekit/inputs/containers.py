@@ -35,7 +35,7 @@ OFFICE_SUFFIXES = (".xlsx", ".xlsm", ".xlsb", ".ods", ".docx", ".numbers")
 SPREADSHEET = ("a spreadsheet or another office document", AS_CSV)
 BINARIES = (
     (rb"\xd0\xcf\x11\xe0", "an Excel 97 workbook (xls), or another office document", AS_CSV),
-    (rb"JEPSEN", "Jepsen's own store (test.jepsen)", "name history.edn, which Jepsen writes beside it"),
+    (rb"JEPSEN", "Jepsen's own store (test.jepsen)", "name history.edn, which Jepsen writes to the same folder"),
     (rb"SQLite format 3\0", "an SQLite database", "export the table: sqlite3 -csv -header FILE 'select * from TABLE'"),
     (rb"(?s).{8}DUCK", "a DuckDB database", "export the table: COPY my_table TO 'run.parquet'"),
     (rb"ARROW1|FEA1", "an Arrow or Feather file", "save it as Parquet, or pass the table to tracekit.analyze"),
@@ -46,10 +46,13 @@ BINARIES = (
     (rb"\xd4\xc3\xb2\xa1|\xa1\xb2\xc3\xd4|\n\r\r\n", "a packet capture", "export a table: tshark -r FILE -T fields"),
     (rb"7z\xbc\xaf|Rar!\x1a", "a 7z or RAR archive", "unpack it, or pack the logs with tar or zip"),
     (rb"\xff\x06\0\0sNaPpY|\x1f\x9d", "compressed with Snappy or compress", "decompress it first"),
-    (rb"%PDF-|\x89PNG|\xff\xd8\xff|\{\\rtf", "a picture or a document", "save the log as plain text"),
+    (rb"%PDF-|\x89PNG|\xff\xd8\xff|\{\\rtf", "an image or a document", "save the log as plain text"),
 )  # fmt: skip
 """Each kind's first bytes, what it is, and what to do with it."""
-FRESSIAN = ("a history in Fressian", "name history.edn, which Jepsen writes beside it; or print the history as EDN")
+FRESSIAN = (
+    "a history in Fressian",
+    "name history.edn, which Jepsen writes to the same folder; or print the history as EDN",
+)
 """Fressian has no signature, so it is known by its extension."""
 
 
@@ -120,14 +123,16 @@ def _read_archive(path: Path, is_tar: bool) -> dict[tuple[str, ...], bytes]:
             contents = linked if isinstance(read, str) else read()
             if _parts(name) and files.setdefault(_parts(name), contents) != contents:
                 summary = f"the archive has two different files named {'/'.join(_parts(name))}"
-                raise TracekitError("TK202", summary, at=str(path), help="pack each under a name of its own")
+                raise TracekitError(
+                    "TK202", summary, at=str(path), help="give each file in the archive a different name"
+                )
     except (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, OSError, ValueError) as error:
         raise TracekitError(
             "TK202", "the archive is damaged", at=str(path), found=str(error), help="copy it again"
         ) from None
     except RuntimeError as error:  # a password, or a rare method of compression
         raise TracekitError(
-            "TK202", "the archive cannot be opened", at=str(path), found=str(error).rpartition("> ")[2],
+            "TK202", "cannot open the archive", at=str(path), found=str(error).rpartition("> ")[2],
             help="unpack it, and name the folder",
         ) from None  # fmt: skip
     _limit_inner_expansion(files.values(), compressed, str(path))
@@ -187,7 +192,7 @@ def _tar_members(path: Path) -> Iterator[Member]:
                 yield member.name, 0, None
         while block := stream.read(BLOCK):  # reading to the end also verifies the checksum
             if block.strip(b"\0"):
-                raise tarfile.ReadError("more data follow its end")
+                raise tarfile.ReadError("there is more data after the end of the archive")
 
 
 def _zip_members(path: Path) -> Iterator[Member]:
@@ -215,7 +220,7 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
     with decompressed(io.BytesIO(archive.read(raw)), str(path)) as stream:
         contents = stream.read(member.file_size + 1)
     if len(contents) != member.file_size or zlib.crc32(contents) != member.CRC:
-        raise zipfile.BadZipFile(f"{member.filename} has another size or checksum than it declares")
+        raise zipfile.BadZipFile(f"{member.filename} does not match its declared size or checksum")
     return contents
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from tracekit.inputs.unwrapping import Unwrapped
     from tracekit.mappings.drafts.infer import Draft
 
-UNWRAP = "unwrap = true    # this mapping is for the lines without what Docker, syslog or the like put around them"
+UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
 
 
 class Drafted(str):
@@ -108,4 +108,4 @@ def how_to_save(arguments: Sequence[str]) -> str:
     """Says how to save the draft for some files."""
     name = Path(arguments[0]).name.partition(".")[0].strip("-") or "log"
     infer = shell.command("convert", *shell.inputs(arguments if len(arguments) <= 5 else ["FILES"]), "--infer")
-    return f"to see, correct or keep the drafted mapping: {infer} > {shell.quoted(f'{name}.toml')}"
+    return f"to review or edit the drafted mapping: {infer} > {shell.quoted(f'{name}.toml')}"

@@ -106,7 +106,7 @@ def guess_joined(logs: Sequence[Trace]) -> Guess:
     others = []
     if (shared := set.intersection(*threads)) and (stopwatches or _time_between(logs) > 0):
         evidence = f"each of them has a process called {min(shared)}"
-        others.append(Alternative("each is a run of its own", evidence, "--separate", reverses=(VIOLATION,)))
+        others.append(Alternative("each is a separate run", evidence, "--separate", reverses=(VIOLATION,)))
     return Guess(Assumed.READER, "the logs are one run", "they record different processes", "--join", others)
 
 
@@ -131,5 +131,9 @@ def guess_separate(number: int, joined: Callable[[], Trace]) -> Guess:
     evidence = f"the {number} logs record different processes or periods"
     other = Alternative("they are one run", evidence, "--join", joined if number <= MAX_TRIED else None)
     return Guess(
-        Assumed.READER, "this log is a run of its own", "it names no process of the others", "--separate", [other]
+        Assumed.READER,
+        "this log is a separate run",
+        "it mentions no process from the other logs",
+        "--separate",
+        [other],
     )

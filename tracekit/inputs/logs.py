@@ -170,9 +170,9 @@ def draft_for(files: Mapping[str, Path]) -> Draft:
 
 def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:
     """Leaves a file apart, with the reading in which it is a piece of the rotated log."""
-    chosen, evidence, apart, together = "a run of its own", "long pauses lie between them", "--separate", "--join"
+    chosen, evidence, apart, together = "a separate run", "there are long pauses between them", "--separate", "--join"
     if rotated.may_be_nodes:
-        chosen, evidence = "another process", "they record different processes"
+        chosen, evidence = "a different process", "they record different processes"
         apart, together = "name them n1.log, n2.log and so on", f"rename the newest to {rotated.live.name}"
     reread = None if rotated.may_be_nodes else partial(replace, whole)  # nodes are joined, and each would be the whole
     other = Alternative("they are one log", "the files are named like a rotated log", together, reread)

@@ -81,7 +81,7 @@ def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[s
     if glob.escape(argument) != argument and not os.path.lexists(argument):
         named = sorted(_glob(argument))
         if not named:
-            hint = "check that the step which records has run, and in this folder"
+            hint = "check that the recording step has run, and that the path is right for the current folder"
             raise TracekitError("TK343", "no file matches this pattern", at=argument, help=hint)
     for name in named:
         for path in _open(as_path(name), errors):
@@ -112,7 +112,7 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
     try:
         entries = sorted(folder.iterdir(), key=lambda entry: (entry.is_symlink(), entry.name))
     except OSError as error:
-        raise TracekitError("TK343", "the folder cannot be listed", at=str(folder), found=error.strerror) from None
+        raise TracekitError("TK343", "cannot list the folder", at=str(folder), found=error.strerror) from None
     if any(known.can_read_folder(folder) for known in formats().values()) or parts_of(folder):
         yield folder
         return

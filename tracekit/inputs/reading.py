@@ -50,10 +50,10 @@ def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None 
     if len(traces) != 1:
         raise TracekitError(
             "TK206",
-            "the file holds several executions",
+            "the file holds several runs",
             at=str(path),
-            found=f"{len(traces)} executions",
-            help="tracekit.read_traces gives all of them",
+            found=f"{len(traces)} runs",
+            help="tracekit.read_traces returns all of them",
         )
     return traces[0]
 
@@ -90,7 +90,7 @@ def existing(path: str | os.PathLike[str]) -> Path:
         return file
     if sample := find_sample(str(file)):
         return sample
-    raise TracekitError("TK101", "there is no such file", at=str(file), help=_suggest_files(file))
+    raise TracekitError("TK101", "the file does not exist", at=str(file), help=_suggest_files(file))
 
 
 def _read_file(file: Path, format: str | Sequence[str] | None, progress: Progress | None) -> list[Trace]:
@@ -130,7 +130,7 @@ def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
         raise TracekitError(
             "TK103", f"the required column {'kind' if 'process' in table.column_names else 'process'} is missing",
             at=str(path), found=f"columns {', '.join(sorted(table.column_names))}"[:400], kind=error.kind,
-            want="columns process and kind (tracekit explain trace-format), or a mapping for these",
+            want="columns process and kind (tracekit explain trace-format), or a mapping that provides them",
             help="tracekit explain mapping shows how to write one",
         ) from None  # fmt: skip
 
@@ -162,9 +162,9 @@ def _read_with_best_format(file: Path, formats: Sequence[str], progress: Progres
         return min(readings, key=lambda traces: (skipped_rows(traces), -recorded_fields(traces)))
     errors = (error for error in outcomes if isinstance(error, TracekitError))
     raise TracekitError(
-        "TK201", "the file is of none of the formats that are named", at=str(file),
+        "TK201", "the file is not in any of the formats given with --from", at=str(file),
         found="\n".join(f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)),
-        help="--from is given once for each kind of file",
+        help="give --from once for each kind of file",
     )  # fmt: skip
 
 
@@ -179,7 +179,7 @@ def _only_recording(folder: Path) -> Path:
     recording = stored_history(folder) or (inside[0] if len(inside) == 1 else None)
     if recording is None:
         raise TracekitError(
-            "TK101", "this is a folder without a history", at=str(folder), want=", ".join(STORED),
+            "TK101", "this folder contains no history", at=str(folder), want=", ".join(STORED),
             help="name the files: tracekit analyze FILE...",
         )  # fmt: skip
     return recording
@@ -190,4 +190,8 @@ def _suggest_files(path: Path) -> str | None:
     if not folder.is_dir():
         return None
     near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
-    return f"nearby: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}" if near else None
+    return (
+        f"similar files: {', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
+        if near
+        else None
+    )

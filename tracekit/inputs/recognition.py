@@ -31,11 +31,11 @@ def format_named(name: str) -> Format:
         near = nearest(name, [*known, NATIVE, INFER])
         raise TracekitError(
             "TK202",
-            f"no format is named {name}",
+            f"unknown format {name}",
             at="--from",
             want=", ".join([*known, NATIVE]),
             near=near,
-            help="tracekit list formats shows all of them",
+            help="tracekit list formats shows all formats",
         )
     return known[name]
 
@@ -53,7 +53,7 @@ def recognise(path: Path, head: bytes) -> Format | None:
         fitting = _scattered_in(path)
         if not fitting and len(head) > MAX_FIRST_LINE and not head.endswith(b"\n"):
             raise TracekitError(
-                "TK117", "the first line is too long to recognise the format", at=f"{path}, line 1",
+                "TK117", "the first line is too long to detect the format", at=f"{path}, line 1",
                 want=f"at most {MAX_FIRST_LINE >> 20} MiB", help="name the format or a mapping with --from",
             )  # fmt: skip
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
@@ -63,10 +63,10 @@ def recognise(path: Path, head: bytes) -> Format | None:
     if len(fitting) > 1:
         raise TracekitError(
             "TK201",
-            "the file may be of several formats",
+            "the file matches several formats",
             at=str(path),
             found=", ".join(f.name for f in fitting),
-            help=f"say which one: --from {fitting[0].name}",
+            help=f"choose one, as in --from {fitting[0].name}",
         )
     return fitting[0] if fitting else None
 

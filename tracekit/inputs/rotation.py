@@ -68,7 +68,7 @@ class Rotated:
     missing: Sequence[int] = ()
     is_doubtful: bool = False
     may_be_nodes: bool = False
-    evidence: str = "by their names"
+    evidence: str = "inferred from their names"
 
     def joined(self) -> JoinedPath:
         """Returns the whole log as one file."""

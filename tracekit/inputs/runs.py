@@ -49,7 +49,7 @@ class Inputs:
     @property
     def notes(self) -> list[str]:
         """One line for each skipped file."""
-        return [f"note: {path} is skipped: {why}" for path, why in self.skipped.items()]
+        return [f"note: skipped {path}: {why}" for path, why in self.skipped.items()]
 
 
 def read_runs(
@@ -107,7 +107,7 @@ def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], file
         return run
     folders = {Path(file).parent for file in own}
     beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
-    notes = tuple(f"{path} is skipped: {skipped[path]}" for path in beside)
+    notes = tuple(f"skipped {path}: {skipped[path]}" for path in beside)
     paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
     return replace(run, notes=notes or run.notes, files=paths)
 
@@ -136,7 +136,9 @@ def read_run(
     loaded = [source for source in sources if isinstance(source, Trace)]
     files = find_files(arguments)
     if output and any(same_file(source, output) for source in (*files.on_disk, *settings.from_)):
-        raise TracekitError("TK305", "the output would overwrite what is read", at=output, help="write to another file")
+        raise TracekitError(
+            "TK305", "the output would overwrite an input file", at=output, help="write to another file"
+        )
     config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
     inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
     for line in inputs.notes:
@@ -147,7 +149,7 @@ def read_run(
         return next(iter(inputs.runs))
     if len(files.paths) == 1:
         raise TracekitError(
-            "TK206", "the file holds several executions", at=arguments[0], found=f"{len(inputs.runs)} executions",
+            "TK206", "the file holds several runs", at=arguments[0], found=f"{len(inputs.runs)} runs",
             help="tracekit analyze checks each of them; in Python, tracekit.read_traces returns them all",
         )  # fmt: skip
     raise TracekitError(
@@ -296,5 +298,5 @@ def _suggest_drafts(errors: Mapping[str, TracekitError], files: Files) -> None:
     ]
     for error in unknown:
         error.help = (
-            "name the logs themselves, or add --from infer to draft a mapping" if error is unknown[-1] else None
+            "name each log explicitly, or add --from infer to draft a mapping" if error is unknown[-1] else None
         )

@@ -100,7 +100,9 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
     try:
         table = pa.concat_tables(tables, promote_options="permissive")
     except pa.ArrowException as error:
-        raise TracekitError("TK104", "the parts of the table do not fit", at=str(path), found=str(error)) from None
+        raise TracekitError(
+            "TK104", "the parts of the table are incompatible", at=str(path), found=str(error)
+        ) from None
     for key, values in partition_columns(parts, folder).items():
         if key not in table.column_names:
             table = table.append_column(key, values.take(files))
@@ -150,8 +152,8 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
     is_split = len(unique(trace.process.astype(np.int64) * len(origin.names) + folder)) > len(unique(trace.process))
     if is_split and not origin.note:
         other = Alternative(
-            "they happened in another order", "the rows of one process are in several partitions",
-            "add a column `seq` or `time_ns` to the table",
+            "they happened in a different order", "the rows of one process are in several partitions",
+            "add a `seq` or `time_ns` column to the table",
         )  # fmt: skip
         guess = Guess(Assumed.READER, "the rows are in the order of the folders", "assumed", other.declare, [other])
         trace = replace(trace, inferred=(*trace.inferred, guess))

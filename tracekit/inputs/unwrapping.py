@@ -78,8 +78,8 @@ class Unwrapped:
         self.source_codes = numbers_of(named.indices)
         if len(self.sources) > MAX_SOURCES:
             raise TracekitError(
-                "TK201", f"the file has the lines of more than {MAX_SOURCES:,} containers or programs", at=str(path),
-                help="keep only those of your system, for example with grep",
+                "TK201", f"the file has lines from more than {MAX_SOURCES:,} containers or programs", at=str(path),
+                help="keep only the lines from your system, for example with grep",
             )  # fmt: skip
 
     def rows_of(self, sources: Sequence[str]) -> Int64:

@@ -65,7 +65,7 @@ def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
         return [without_repetitions(_read_table(source, settings.from_))]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes | Result):
         want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
-        raise TracekitError("TK320", "this is no recorded run", found=type(source).__name__, want=want)
+        raise TracekitError("TK320", "this is not a recorded run", found=type(source).__name__, want=want)
     members: list[Any] = list(source)
     if members and all(isinstance(member, str | os.PathLike | Trace) for member in members):
         return [log for member in members for log in _logs_of(member, settings)]

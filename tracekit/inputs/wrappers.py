@@ -112,21 +112,28 @@ def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
 WRAPPERS = (
     Wrapper("the line number", r"^ {0,5}\d{1,9}\t", _are_line_numbers),
     Wrapper(
-        "Docker's JSON", r'^\{(?:.*, ?)?"log": ?"',
+        "Docker's JSON",
+        r'^\{(?:.*, ?)?"log": ?"',
         lambda matches: all(re.search(r'"(?:stream|source)": ?"std(?:out|err)"', m.string) for m in matches[:5]),
         {"text": ("/log",), "time": ("/time",), "source": ("/kubernetes/pod_name", "/container_name", "/attrs/tag")},
     ),
     Wrapper(
-        "journald's JSON", r'^\{.*"__REALTIME_TIMESTAMP" ?:',
+        "journald's JSON",
+        r'^\{.*"__REALTIME_TIMESTAMP" ?:',
         keys={
-            "text": ("/MESSAGE",), "time": ("/__REALTIME_TIMESTAMP",), "host": ("/_HOSTNAME",), "pid": ("/_PID",),
+            "text": ("/MESSAGE",),
+            "time": ("/__REALTIME_TIMESTAMP",),
+            "host": ("/_HOSTNAME",),
+            "pid": ("/_PID",),
             "program": ("/CONTAINER_NAME", "/SYSLOG_IDENTIFIER", "/_COMM"),
         },
     ),
     Wrapper("the container runtime's prefix", rf"^(?P<time>{ISO}) std(?:out|err) (?:F|(?P<partial>P))(?: |$)"),
     Wrapper("kubectl's prefix", r"^\[pod/(?P<host>[^/\]]+)/(?P<program>[^/\]]+)\](?: |$)"),
     Wrapper(
-        "Docker Compose's prefix", r"^(?P<source>[a-zA-Z][\w.@-]*) +\|(?: |$)", _are_containers,
+        "Docker Compose's prefix",
+        r"^(?P<source>[a-zA-Z][\w.@-]*) +\|(?: |$)",
+        _are_containers,
         certain=r"(?m)^[a-z][\w.-]*[-_]\d+  +\| ",
     ),
     Wrapper(
@@ -139,13 +146,13 @@ WRAPPERS = (
         "the syslog header",
         rf"^<\d+>1 (?P<time>{ISO}) (?P<host>\S+) (?P<program>\S+) (?P<pid>\S+) \S+ (?:-|(?:\[[^\]]*\])+)(?: |$)",
     ),
-    Wrapper("the time of --timestamps", r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ", _is_added_time),
     Wrapper(
-        "grep's file name", r"^(?:\./)?(?P<source>[\w./-]+?)\.(?:log|txt|out|jsonl?)(?:\.\d+)?(?:\.gz)?:(?:\d+:)?"
+        "the time added by --timestamps", r"^(?P<time>\d{4}-\d\d-\d\dT[\d:.]{8,18}(?:Z|[+-]\d\d:\d\d)) ", _is_added_time
     ),
-)  # fmt: skip
+    Wrapper("grep's file name", r"^(?:\./)?(?P<source>[\w./-]+?)\.(?:log|txt|out|jsonl?)(?:\.\d+)?(?:\.gz)?:(?:\d+:)?"),
+)
 FENCE = Wrapper("the fences of a code block", r"^(?:```|~~~)[\w+-]*\s*$")
-HEADINGS = Wrapper("the file names of head and tail", r"^==> (?:\./)?(?P<source>.+?)(?:\.\w+)? <==$")
+HEADINGS = Wrapper("the file names added by head or tail", r"^==> (?:\./)?(?P<source>.+?)(?:\.\w+)? <==$")
 
 
 def wrapper_of(lines: Sequence[str]) -> Wrapper | None:

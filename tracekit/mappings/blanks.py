@@ -33,7 +33,7 @@ TROUBLE = re.compile(
 """Matches the other outcomes that are understood. They mean that nobody knows whether the call took effect."""
 SYNONYMS = {
     "outcome": ("every call succeeded", ("status", "result", "success", "ok", "error", "state", "code")),
-    "key": ("all calls are about one object", ("object", "obj", "register", "item", "k", "row", "resource")),
+    "key": ("all calls act on one object", ("object", "obj", "register", "item", "k", "row", "resource")),
 }
 """For optional parts of an operation: what their absence means, and the names that people use for them."""
 WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
@@ -93,7 +93,7 @@ class Blanks:
         kinds = outcome.map(lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info"))
         strange = [word for word in outcome.labels if word.lower() not in OUTCOMES and not TROUBLE.search(word)]
         if strange := [word for word in strange if word not in KINDS]:
-            reason = f"the outcome is not understood; give `outcome` its meaning in {self.mapping.title}"
+            reason = f"the outcome is not understood; map it under `outcome` in {self.mapping.title}"
             ended = columns.get("end", columns.get("duration", outcome)).present
             self._reject(outcome.among(strange) & calls & ended, reason)
         blank = ~outcome.present & calls
@@ -109,7 +109,7 @@ class Blanks:
         stated, silent = (np.bincount(f[rows], minlength=f.max() + 1) for rows in (kinds.among(("ok",)), blank))
         others = []
         if (odd := blank & (stated >= silent)[f]).any():
-            evidence = f"other calls state their success, and {self._place(odd)} does not"
+            evidence = f"other calls report success, but {self._place(odd)} does not"
             changes = self.guesses.with_options("outcome", absent="info")
             others.append(
                 self.guesses.other("its outcome is unknown", evidence, _option("outcome", 'absent = "info"'), **changes)
@@ -157,7 +157,7 @@ class Blanks:
     def _unreturned(self, columns: Mapping[str, Values], target: str, reads: Bool) -> Bool:
         """Returns the reads whose result is unknown."""
         if target not in columns:
-            reason = f"nothing says what a read returned: map `{target}` in {self.mapping.title}"
+            reason = f"the result of the read is not mapped; map `{target}` in {self.mapping.title}"
             return self._reject(reads, reason, "value")
         presence, declared = self.presence[target], self._means_nil(target)
         blank = reads & ~columns[target].present & (presence.applies | presence.passed_over)
@@ -172,9 +172,9 @@ class Blanks:
         if (odd := silent & presence.passed_over).any():
             evidence = "has a value that `when` leaves out"
         elif stated.any():
-            odd, evidence = silent, "is blank, while other reads spell out that they found nothing"
+            odd, evidence = silent, "is blank, while other reads say explicitly that they found nothing"
         elif np.array_equal(silent, reads) and (other := self._column_of_results(columns, reads)):
-            odd, evidence = silent, f"has a value in `{other}` that was written"
+            odd, evidence = silent, f"has a previously written value in `{other}`"
         else:
             is_text = self.mapping.layout.kind == "text"
             odd, evidence = silent & is_text & ~self._says(silent & is_text, EMPTY_SLOT), "does not show a result"

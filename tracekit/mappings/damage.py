@@ -14,7 +14,7 @@ from tracekit.formats.text import GARBAGE, Rejects
 from tracekit.mappings.rows import Table
 from tracekit.trace.columns import numbers_of
 
-DAMAGED = "the line is garbled, or has the start of another line in it"
+DAMAGED = "the line is garbled, or contains the start of another line"
 _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
 
 

@@ -112,7 +112,7 @@ def operations_as_events(
         rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
     events = _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
-    sentence = f"an operation's time computed from its duration: exact to {duration(error_ns)}"
+    sentence = f"operation times computed from durations are accurate to {duration(error_ns)}"
     assumed = [Statement(Assumed.READER, sentence, error_ns=error_ns)] if error_ns else []
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)
 
@@ -153,7 +153,7 @@ def _one_after_another(
         is_doubtful = (
             mapping.drafted and not any(map(CLIENT.search, names)) and not THREAD.search(table.texts[0].as_py())
         )
-        chosen = "a process's calls that overlap only by the rounding of their times follow each other"
+        chosen = "a process's calls are sequential if they overlap only because their times are rounded"
         guesses.add(chosen, "assumed", "sequential = true", *([other] if is_doubtful else []))
     earlier, later = rows[:-1][small], rows[1:][small]
     if stamp == "start":

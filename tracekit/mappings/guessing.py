@@ -72,7 +72,7 @@ class Guesses:
         changes = self._with_sources(
             lambda source: list(other.sources) if source == first else [source] * (source.target != other.target)
         )
-        advice = self._advice(f"give `{other.target}` the source after `then`, and {delete}")
+        advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
         return replace(self.other(other.reading, other.evidence, "", **changes), declare=advice)
 
     def _with_sources(self, change: Callable[[Source], list[Source]]) -> dict[str, Any]:

@@ -59,7 +59,7 @@ TIME_TARGETS = (*TIMES, "start", "end", "duration")
 SHOWN = 6
 OP_NAME = "tracekit.op"
 """In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that excerpt."""
-WANTED = {"jsonl": "a JSON object a line", "csv": "a header and rows", "text": "lines that the pattern matches"}
+WANTED = {"jsonl": "one JSON object per line", "csv": "a header and rows", "text": "lines that the pattern matches"}
 
 
 def read_mapped(path: Path, mapping_path: Path) -> list[Trace]:
@@ -97,7 +97,7 @@ def read_with(path: Path, mapping: MappingFile, data: bytes | None = None, excer
         if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
             raise TracekitError(
                 "TK201", "the mapping ignores every line of the file", at=str(path), kind=ErrorKind.ALL_IGNORED,
-                help="look at its `ignore` and `only`",
+                help="check the mapping's `ignore` and `only`",
             )  # fmt: skip
         if mapping.drafted:
             require_events(path, mapping, table, plain)
@@ -122,7 +122,7 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
     guesses = Guesses(mapping, partial(read_spans_with, paths))
     with collector_paused():
         trace = with_span_rows(paths, mapping, lambda table, ledger: _apply(path, guesses, table, ledger))
-    assumed = ["the files record one run (else: --separate)"] * (len(paths) > 1)
+    assumed = ["the files record one run (if not, use --separate)"] * (len(paths) > 1)
     return replace(trace, inferred=(*trace.inferred, *assumed))
 
 
@@ -236,9 +236,10 @@ def _suggest_kind_column(table: Table, name: str) -> str | None:
     common = held.most_common(SHOWN)
     fits = ", ".join(f'{json.dumps(word)} = "{kind_like(word)}"' for word, _ in common if kind_like(word))
     return (
-        f'column "{best}" may be meant: ' + ", ".join(f"{word} {number:,}" for word, number in common)
+        f'did you mean the column "{best}"? Its values are '
+        + ", ".join(f"{word} ({number:,})" for word, number in common)
         + f'. If so, write\nkind = {{ column = "{best}", values = {{ {fits} }} }}'
-    )  # fmt: skip
+    )
 
 
 def kind_like(word: str) -> str | None:
@@ -349,7 +350,7 @@ class _Reader:
             source.values.get(text, item if kept else source.default)
             for text, item in zip(values.labels, values.items, strict=True)
         ]
-        return self.replace_values(source, values, items, f"no translation of a value of {source.target}")
+        return self.replace_values(source, values, items, f"a value of {source.target} is not listed in `values`")
 
     def convert_type(self, source: Source, values: Values) -> Values:
         """Converts the values to the type that the trace requires."""
@@ -409,7 +410,7 @@ class _Reader:
             given = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
             self.excerpt.keep += lines[given[np.unique(of[given], return_index=True)[1]]].tolist()
         if number:
-            self.assumed.append(f"{source.target}: carried from an earlier line in {count(number, 'row')}")
+            self.assumed.append(f"{source.target} is carried over from an earlier line in {count(number, 'row')}")
         return Values(filled, values.distinct)
 
 
@@ -498,7 +499,7 @@ def _trace(path: Path, guesses: Guesses, reader: _Reader, events: Events) -> Tra
         inferred += conventions
     if "index" not in columns and (mapping.one_recorder or not {"time_ns", "true_time_ns"} & set(columns)):
         columns["index"] = Column(np.arange(len(rows)))
-        inferred += (index_from_line_order("the mapping says: one recorder" if mapping.one_recorder else ""),)
+        inferred += (index_from_line_order("the mapping sets one_recorder" if mapping.one_recorder else ""),)
     run = mapping.run
     if events.error_ns:
         run = replace(run, bounds={**run.bounds, "skew_ns": run.bounds.get("skew_ns", 0) + events.error_ns})
@@ -608,7 +609,7 @@ def _clocks(
     for row, value in enumerate(values):
         if isinstance(value, list):
             line = int(reader.table.lines[rows[row]])
-            reader.rejects.add(line, "a clock is a list where others are objects", str(value), "vclock")
+            reader.rejects.add(line, "this clock is a list, but the others are objects", str(value), "vclock")
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}

@@ -38,7 +38,9 @@ SPAN_OPERATION = {"process": "span.session", "start": "span.start", "end": "span
                   SPAN_ID: {"join": ["span.trace", "span.id"], "optional": True},
                   "outcome": {"column": "span.status", "optional": True}}  # fmt: skip
 """The defaults of [operation] for spans. An error does not prove that nothing happened, so its outcome is unknown."""
-ONE_CLIENT = 'Is each file one client with one call at a time? Then write process = "@file". If not, give a `duration`.'
+ONE_CLIENT = (
+    'Is each file one client with one call at a time? If so, write process = "@file". If not, give a `duration`.'
+)
 OPTIONS = (
     "absent", "base", "bits", "carry", "column", "constant", "default", "each", "join", "keep", "list", "nil",
     "optional", "pattern", "per", "unit", "unless", "values", "when",
@@ -253,9 +255,9 @@ def load_mapping(path: Path) -> MappingFile:
     try:
         text = path.read_text("utf-8-sig")
     except OSError as error:
-        raise TracekitError("TK101", "the mapping cannot be read", at=str(path), found=str(error.strerror)) from None
+        raise TracekitError("TK101", "cannot read the mapping", at=str(path), found=str(error.strerror)) from None
     except UnicodeDecodeError as error:
-        raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
+        raise TracekitError("TK204", "the mapping is not valid TOML", at=str(path), found=str(error)) from None
     return parse_mapping(text, path)
 
 
@@ -266,7 +268,7 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
     except NestingError as error:
         raise TracekitError("TK204", "the mapping is nested too deeply", at=str(path), found=str(error)) from None
     except ValueError as error:
-        raise TracekitError("TK204", "the mapping is not TOML", at=str(path), found=str(error)) from None
+        raise TracekitError("TK204", "the mapping is not valid TOML", at=str(path), found=str(error)) from None
     return _Parser(path, text.splitlines()).mapping(json.loads(as_json))
 
 
@@ -302,7 +304,7 @@ class _Parser:
 
     def invalid(self, key: str, found: Any, want: str) -> TracekitError:
         return TracekitError(
-            "TK204", f"`{key}` in the mapping cannot be used", at=self.at(key), found=repr(found)[:120], want=want
+            "TK204", f"invalid value for `{key}` in the mapping", at=self.at(key), found=repr(found)[:120], want=want
         )
 
     def unknown(self, what: str, name: str, place: str, known: tuple[str, ...]) -> TracekitError:
@@ -312,13 +314,13 @@ class _Parser:
         harmless = tuple(_pop_harmless(raw))
         for key in raw:
             if key not in TOP:
-                raise self.unknown("a mapping has no entry", key, self.at(key), TOP)
+                raise self.unknown("mappings have no key", key, self.at(key), TOP)
         events = raw.get("event", [] if "operation" in raw else {})
         tables = events if isinstance(events, list) else [events]
         run, operation = raw.get("run", {}), raw.get("operation")
         for name, table in (*(("event", table) for table in tables), ("run", run), ("operation", operation or {})):
             if not isinstance(table, dict):
-                raise self.invalid(name, table, f"a table, [{name}]")
+                raise self.invalid(name, table, f"a [{name}] table")
         for table in tables:
             self.require(table, "event", *REQUIRED)
         if operation is not None:
@@ -386,7 +388,7 @@ class _Parser:
             table = raw[name] if isinstance(raw.get(name), dict) else {}
             for key in table:
                 if key not in known and (meant := near_miss(key, known)) and meant not in table:
-                    raise self.unknown(f"[{name}] has no entry", key, self.at(key), known)
+                    raise self.unknown(f"[{name}] has no key", key, self.at(key), known)
 
     def misspelled(self, operation: Mapping[str, Any]) -> list[str]:
         """Asks about each column of the user's own whose name is almost that of a missing part of an operation."""
@@ -394,7 +396,7 @@ class _Parser:
             part for part in OPERATION if part not in operation or (part, operation[part]) == ("process", "@file")
         ]
         return [
-            f"{self.at(key)}: an operation has no part `{key}`. Write `{meant}`, or choose a name that is less alike."
+            f"{self.at(key)}: operations have no field `{key}`. Write `{meant}`, or choose a less similar name."
             for key in operation
             if key not in (*OPERATION, *FIELD) and (meant := near_miss(key, missing) or _almost_key(key, missing))
         ]
@@ -434,7 +436,7 @@ class _Parser:
     def texts(self, key: str, value: Any) -> tuple[str, ...]:
         entries = value if isinstance(value, list) else [value]
         if not all(isinstance(entry, str) for entry in entries):
-            raise self.invalid(key, value, "a text or a list of texts")
+            raise self.invalid(key, value, "a string or a list of strings")
         return tuple(entries)
 
     def layout(self, raw: Mapping[str, Any]) -> Layout:
@@ -442,7 +444,9 @@ class _Parser:
         try:
             codecs.lookup(encoding or "utf-8")
         except (LookupError, TypeError, ValueError):
-            raise self.invalid("encoding", encoding, "the name of an encoding: latin-1, utf-16, cp1252") from None
+            raise self.invalid(
+                "encoding", encoding, "the name of an encoding, such as latin-1, utf-16 or cp1252"
+            ) from None
         shared: dict[str, Any] = {
             "absent": frozenset(self.texts("absent", raw.get("absent", []))), "encoding": encoding,
             "filters": (*self.filters("only", raw), *self.filters("ignore", raw)),
@@ -450,7 +454,9 @@ class _Parser:
         }  # fmt: skip
         if "spans" in raw:
             if raw["spans"] != {} or any(kept.expression for kept in shared["filters"]):
-                raise self.invalid("spans", raw["spans"], "an empty table; above it, only and ignore name columns")
+                raise self.invalid(
+                    "spans", raw["spans"], "an empty table; to select spans, put `only` or `ignore` above it"
+                )
             return Layout("spans", **shared)
         text, csv = raw.get("text"), raw.get("csv")
         if text is not None:
@@ -458,7 +464,9 @@ class _Parser:
                 raise self.invalid("text", text, "[text] with a pattern")
             pattern = self.pattern(text["pattern"], self.at("pattern"))
             if not pattern.groups:
-                raise self.invalid("pattern", text["pattern"], "named groups, (?<name>...): they are the columns")
+                raise self.invalid(
+                    "pattern", text["pattern"], "named groups such as (?<name>...), which become the columns"
+                )
             ignore = text.get("ignore")
             if not isinstance(ignore, str | None):
                 raise self.invalid("ignore", ignore, "a regular expression")
@@ -468,7 +476,9 @@ class _Parser:
             return Layout("jsonl", **shared)
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
         if not isinstance(delimiter, str) or len(delimiter) > 1 or delimiter in ("\r", "\n", '"'):
-            raise self.invalid("csv", csv, "[csv], perhaps with a delimiter of one character and columns")
+            raise self.invalid(
+                "csv", csv, "a [csv] table, optionally with a one-character `delimiter` and a list of `columns`"
+            )
         return Layout("csv", delimiter=delimiter, columns=self.texts("columns", csv.get("columns", [])), **shared)
 
     def templates(self, raw: Mapping[str, Any]) -> dict[str, tuple[Template, ...]]:
@@ -522,7 +532,7 @@ class _Parser:
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
         if target in RESERVED or value is None:
-            want = "a column of the trace that a log can fill" if target in RESERVED else "at least one source"
+            want = "a trace column that can be mapped" if target in RESERVED else "at least one source"
             raise self.invalid(target, value, want)
         if isinstance(value, str):
             value = {"column": value}
@@ -530,7 +540,7 @@ class _Parser:
             raise self.invalid(target, value, 'the name of a column, or { column = "...", ... }')
         for option in value:
             if option not in OPTIONS:
-                raise self.unknown("a column of a mapping has no option", option, self.at(target), OPTIONS)
+                raise self.unknown("mapped columns have no option", option, self.at(target), OPTIONS)
         if sum(origin in value for origin in ORIGINS) != 1:
             raise self.invalid(target, value, f"one of {', '.join(ORIGINS)}")
         columns, members, joined = (self.texts(target, value.get(name, [])) for name in ("column", "list", "join"))
@@ -540,9 +550,15 @@ class _Parser:
         if not (columns or members or "constant" in value):
             raise self.invalid(target, value, "at least one column")
         if not isinstance(values, dict | None) or not isinstance(when, dict) or not _is_unit(unit):
-            raise self.invalid(target, value, f"tables as values and when; a unit of {', '.join(UNITS)}, or %H:%M:%S")
+            raise self.invalid(
+                target,
+                value,
+                f"tables for `values` and `when`, and a `unit` that is {', '.join(UNITS)} or a format like %H:%M:%S",
+            )
         if "per" in value and (target, value["per"]) not in PER:
-            raise self.invalid(target, value, 'per = "channel" or "sender" at `message`, or "channel" at `snapshot.id`')
+            raise self.invalid(
+                target, value, 'per = "channel" or "sender" for `message`, or per = "channel" for `snapshot.id`'
+            )
         pattern, place = value.get("pattern"), at(self.path, number, text)
         return Source(
             target, number, text, columns=columns, members=members, constant=value.get("constant"),
@@ -564,7 +580,7 @@ class _Parser:
         if value is None:
             return None
         if not isinstance(value, list) or len(value) != 2:
-            raise self.invalid(target, value, "bits = [first, last], counted from 0, the lowest")
+            raise self.invalid(target, value, "bits = [first, last], where 0 is the lowest bit")
         first, last = (self.number(target, bit, 0, 127) or 0 for bit in value)
         return first, last
 

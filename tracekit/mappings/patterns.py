@@ -91,7 +91,7 @@ class Backtracking:
             except (TimeoutError, MemoryError):
                 raise TracekitError(
                     "TK203", "the regular expression takes too long", at=self.at, found=shorten(text),
-                    help="it needs backtracking, which ran out of time on this text. Anchor it with ^, and avoid "
+                    help="the pattern needs backtracking, and timed out on this text. Anchor it with ^, and avoid "
                     "nested repetitions such as (a+)+, or write it without look-around and back-references",
                 ) from None  # fmt: skip
             results.append(match and tuple([match[number] or "" for number in self.numbers]))
@@ -116,7 +116,7 @@ def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
         tree = _parse(text)
     except (re.error, ValueError, OverflowError, RecursionError) as error:
         if NOT_IN_RE2.search(text) and not re.search(r"\\[pPQz]|\\x\{", text):
-            raise unusable(text, at, str(error)) from None  # RE2 would complain about the wrong part
+            raise unusable(text, at, f"valid syntax ({error})") from None  # RE2 would complain about the wrong part
         return compile_expression(text, (), at, unnamed=unnamed)
     names = {number: name for name, number in tree.state.groupdict.items()}
     if unnamed and not names:
@@ -167,7 +167,7 @@ def _for_backtracking(tree: Any, names: dict[int, str], at: str) -> Backtracking
     try:
         return Backtracking(regex.compile(text, regex.ASCII), tuple(names.values()), tuple(names), at)
     except regex.error as error:
-        raise ValueError(str(error)) from None
+        raise ValueError(f"valid syntax ({error})") from None
 
 
 class _Writer:

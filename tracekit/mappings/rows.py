@@ -443,7 +443,7 @@ def _csv(
         names = list(layout.columns) or _column_names(next(rows, []), paths)
     except csv.Error as error:
         raise TracekitError(
-            "TK201", "the header of the table cannot be read", at=f"{rejects.source}, line {lines[begin]}",
+            "TK201", "cannot read the table's header", at=f"{rejects.source}, line {lines[begin]}",
             found=str(error), help="look for a quotation mark that is not closed",
         ) from None  # fmt: skip
     _require_distinct([name for name in names if name in paths] if layout.columns else names, lines, begin, rejects)
@@ -582,7 +582,7 @@ def _read_with_csv(
         elif cells:
             if is_prose(rows.dialect.delimiter.join(cells), rows.dialect.delimiter, columns):
                 rejects.doubt([int(lines[place])])
-            reason = "the row has not as many cells as there are columns"
+            reason = "wrong number of columns"
             rejects.add(int(lines[place]), reason, rows.dialect.delimiter.join(cells))
     columns_of = list(zip(*kept, strict=True)) if kept else [()] * columns
     return [pa.array(column, pa.string()) for column in columns_of], np.array(places, np.int64)

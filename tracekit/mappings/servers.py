@@ -104,10 +104,10 @@ class Servers:
 
     def _no_events(self) -> TracekitError:
         name, unknown = self.guesses.mapping.name, self.ledger.counts.get(UNKNOWN_LINE)
-        sentence = f"no line of this {name} log says who leads" + (" in a known form" if unknown else "")
+        sentence = f"no line of this {name} log names a leader" + (" in a known form" if unknown else "")
         return TracekitError(
             "TK201", sentence, at=str(self.path), kind=None if unknown else ErrorKind.ALL_IGNORED,
-            help="give the logs of all servers, from before the election",
+            help="give the logs of all servers, starting before the election",
         )  # fmt: skip
 
     @property
@@ -267,7 +267,7 @@ class Servers:
         self._keep(~isin(np.arange(len(order)), unsaved))
 
     def _doubt_group(self) -> None:
-        advice = "give each server's log from its start, in a file of its own"
+        advice = "give each server's log from its start, in a separate file"
         evidence = f"some lines of {self.path.name} do not say which Raft group they are from"
         other = Alternative("they are from several groups", evidence, advice, reverses=(VIOLATION,))
         chosen = "lines that name no Raft group are from one group"

@@ -22,9 +22,9 @@ from tracekit.trace.columns import numbers_of
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$")
 REPEATS = {
-    YEAR: "times without a year: a new year begins where they go from December to January",
-    DAY: "times without a date: a new day begins where they pass midnight",
-    DAY // 2: "times on a 12-hour clock: they go on where the clock starts again",
+    YEAR: "times without a year enter a new year when they go from December to January",
+    DAY: "times without a date enter a new day when they pass midnight",
+    DAY // 2: "times on a 12-hour clock keep increasing when the clock wraps around",
 }
 
 
@@ -119,7 +119,7 @@ class Timeline:
             shifts -= (self.times[0] - written)[:earlier]
             self._move(np.append(shifts, np.full(len(written) - earlier, shifts[-1])))
         if period and (np.diff(self.times[0][max(earlier - 1, 0) :]) < -period // 24).any():
-            excerpt.doubts.append("times without a full date go back")
+            excerpt.doubts.append("times without a full date go backward")
 
     def _steps_back(self, first: Int64, last: Int64) -> Int64:
         excerpt, local = self.guesses.excerpt, None in self.zones
@@ -158,7 +158,7 @@ class Timeline:
         self._move(rollovers.unwrap(self.times[0], self.process, period + DAY * has_leap_day))
         first, day = int(self.times[0][0]), self.mapping.date
         if day is None:
-            chosen = REPEATS.get(period, "times without an hour: they go on where they start again")
+            chosen = REPEATS.get(period, "times without an hour keep increasing when they wrap around")
             self.guesses.add(chosen, "assumed", 'date = "YYYY-MM-DD", the day of the first line', period_ns=period)
         elif period == YEAR:
             self._move(rollovers.moved_to_year(first, day.year) - first)
@@ -181,8 +181,10 @@ class Timeline:
         self._unwrap_within_rows(HOUR, (earliest < self.times[0]) & (earliest // HOUR == self.times[0] // HOUR))
         if hour is not None:
             self._move(rollovers.in_winter_time(self.times[0], self.process, hour) * HOUR)
-            evidence = "the times go back by an hour on a night when clocks do"
-            self.guesses.add("summer time ends during the run", evidence, "in_order = true", repeated_hour=hour)
+            evidence = "the times go back an hour on a night when clocks are set back"
+            self.guesses.add(
+                "daylight saving time ends during the run", evidence, "in_order = true", repeated_hour=hour
+            )
 
     def _follow_lines(self) -> None:
         """Deals with times that still go back: either the clock was set back, or the lines are out of order."""
@@ -201,8 +203,8 @@ class Timeline:
                 f"the time goes back by {duration(int(abs(first[row - 1] - first[row])))} at line {self.lines[row]}"
             )
             readings = {
-                True: "where the times go back, the clock was set back",
-                False: "where the times go back, the lines are out of order",
+                True: "where times go backward, the clock was set back",
+                False: "where times go backward, the lines are out of order",
             }
             line = {order: f"in_order = {str(order).lower()}" for order in readings}
             other = self.guesses.other(

@@ -28,7 +28,7 @@ ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
 
 CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "lamport", "vclock")
 """Apart from the fields of domains, the targets that make a row more than a line with a time and a writer."""
-NO_CALL = "the row names no operation (f)"
+NO_CALL = "the row has no operation name (f)"
 
 
 def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledger) -> Trace:
@@ -52,11 +52,13 @@ def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) 
     account, _ = Ledger("", "", data).settle(Clues(by_words=True))
     suspect = next((s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None)
     raise TracekitError(
-        "TK201", "the draft understands no line of the file" if suspect else "no line of the file looks like an event",
-        at=str(path), found=suspect.example if suspect else first_line(data),
+        "TK201",
+        "the drafted mapping matches no line of the file" if suspect else "no line of the file looks like an event",
+        at=str(path),
+        found=suspect.example if suspect else first_line(data),
         help="draft a mapping for this file alone, and give --from once for each mapping",
         kind=None if suspect else ErrorKind.ALL_IGNORED,
-    )  # fmt: skip
+    )
 
 
 def only_calls(

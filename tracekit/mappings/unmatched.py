@@ -35,9 +35,9 @@ class Comparisons:
             notes.append(Statement(Assumed.READER, f'"{value}" in `{where}` matches no line', **facts))
             if near is not None:
                 other = Alternative(
-                    f'"{near}" is meant', f'the log has "{near}"', f'write "{near}" in `{where}`', reverses=(PASS,)
+                    f'you meant "{near}"', f'the log has "{near}"', f'write "{near}" in `{where}`', reverses=(PASS,)
                 )
-                chosen, declare = f'"{value}" in `{where}` is spelled right', f'remove "{value}" from `{where}`'
+                chosen, declare = f'"{value}" in `{where}` is spelled correctly', f'remove "{value}" from `{where}`'
                 guesses.append(Guess(Assumed.READER, chosen, "it matches no line", declare, [other], **facts))
         guesses += self._left_out_by_spelling()
         *earlier, account = trace.accounts

@@ -76,7 +76,7 @@ def comparable_models(outline: Outline, in_program_order: bool, sample: Executio
 
 def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:
     names = [name for name, why in skipped.items() if why is Why.MEMORY]
-    return (f"{', '.join(sorted(names))}: optional, and too large for the memory",) if names else ()
+    return (f"{', '.join(sorted(names))} (optional, and too large to fit in memory)",) if names else ()
 
 
 def _with_part_to_draw(result: Result, schedule: Schedule) -> Result:
@@ -92,5 +92,5 @@ def _with_part_to_draw(result: Result, schedule: Schedule) -> Result:
         )
     else:
         part, which = next(schedule.run.sources[0].pieces(outline, outline.sample.columns)), "the start of the run"
-    note = f"the report draws {which}: {len(part):,} of {result.trace.events:,} events"
+    note = f"the report shows only {which} ({len(part):,} of {result.trace.events:,} events)"
     return replace(result, execution=Execution(part, schedule.job.options), notes=(*result.notes, note))

@@ -53,10 +53,12 @@ class Resources:
         """Raises TracekitError TK346 for a value that cannot be used."""
         if self.max_memory is not None and self.max_memory < MINIMUM:
             found, want = size(self.max_memory), f"at least {size(MINIMUM)}"
-            raise TracekitError("TK346", "the libraries alone need more", at="--max-memory", found=found, want=want)
+            raise TracekitError(
+                "TK346", "the memory limit is too low for tracekit to run", at="--max-memory", found=found, want=want
+            )
         if self.engine not in (None, "local") and not re.fullmatch(r"dask(:\d{1,4}|:\w+://.+)?", self.engine or ""):
             want = "local, dask, dask:WORKERS or dask:tcp://HOST:PORT"
-            raise TracekitError("TK346", "there is no such engine", at="--engine", found=self.engine, want=want)
+            raise TracekitError("TK346", "unknown engine", at="--engine", found=self.engine, want=want)
         if self.horizon is not None and self.horizon < 0:
             raise TracekitError("TK346", "the horizon is negative", at="--horizon", want="a number of events")
 

@@ -56,7 +56,7 @@ class Cluster:
                 futures.extend(islice(submitted, 1))
             if worker_has != TOOL:
                 raise TracekitError(
-                    "TK116", "a worker has another version of tracekit", at=self.at, found=worker_has, want=TOOL,
+                    "TK116", "a worker has a different version of tracekit", at=self.at, found=worker_has, want=TOOL,
                     help="install the same version on all workers",
                 )  # fmt: skip
             if not succeeded:
@@ -72,7 +72,7 @@ class Cluster:
             if self.client.nthreads():
                 staffed = time.monotonic()
             elif time.monotonic() - staffed > WORKERS_S:
-                raise OSError(f"it has had no worker for {WORKERS_S:g} s")
+                raise OSError(f"the cluster has had no workers for {WORKERS_S:g} s")
         return fetching.result()
 
 
@@ -103,12 +103,12 @@ def _failing_as(at: str) -> Iterator[None]:
     try:
         yield
     except KilledWorker:
-        hint = "they may have run out of memory: give them more, or lower --max-memory"
+        hint = "they may have run out of memory, so give them more, or lower --max-memory"
         raise TracekitError("TK116", "several workers died on the same task", at=at, help=hint) from None
     except (OSError, CancelledError, RuntimeError, ValueError) as error:
         hint = "check that the scheduler is running there, and that it has workers"
         found = str(error).partition("\n")[0] or "the connection to the scheduler was lost"
-        raise TracekitError("TK116", "the cluster cannot be used", at=at, found=found, help=hint) from None
+        raise TracekitError("TK116", "cannot use the cluster", at=at, found=found, help=hint) from None
 
 
 @contextmanager
@@ -147,7 +147,7 @@ def _share(memory: int, workers: int, at: str) -> int:
     each = (memory - CLIENT) // max(1, workers) - WORKER
     if not workers or each < MINIMUM:
         raise TracekitError(
-            "TK116", "the memory is too small for this many workers", at=at, found=size(memory),
+            "TK116", "not enough memory for this many workers", at=at, found=size(memory),
             want=f"at least one worker, and {size(CLIENT + max(1, workers) * (MINIMUM + WORKER))}",
         )  # fmt: skip
     return each

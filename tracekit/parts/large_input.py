@@ -167,7 +167,9 @@ class LargeInput:
                 return traces
             if needed <= memory:
                 return read(file, formats)
-        log.found = "\n".join(filter(None, (log.found, f"as a whole it needs more than {size(needed + BASE)}")))
+        log.found = "\n".join(
+            filter(None, (log.found, f"reading it all at once needs more than {size(needed + BASE)}"))
+        )
         raise log
 
     # Checking

@@ -51,7 +51,7 @@ class Source:
             assert piece.kept is not None, "splits number their rows"
             if number >= len(stretch.censuses) or len(piece) != stretch.censuses[number].events.sum():
                 at, hint = piece.path or outline.sample.path, "analyze a copy of it, or use --follow"
-                raise TracekitError("TK101", "the file changed while it was read", at=at, help=hint)
+                raise TracekitError("TK101", "the file changed while it was being read", at=at, help=hint)
             processes = stretch.censuses[number].processes
             piece = replace(piece, kept=piece.kept + self.first_row) if self.first_row else piece
             if stretch.offsets is not None:

@@ -126,7 +126,9 @@ class Merged:
                 statements = [statement for choice in choices for statement in choice]
                 what = listed(list(dict.fromkeys(map(_choice, statements))))
                 why = Statement(Why.AMBIGUOUS, f"the parts of the run hold under different assumptions: {what}")
-                steps = (f"if it is right for the whole run: {guess.declare}" for guess in guesses_among(statements))
+                steps = (
+                    f"if the guess is right for the whole run: {guess.declare}" for guess in guesses_among(statements)
+                )
                 result = replace(result, reasons=(*result.reasons, why), tried=_few(result.tried, list(steps)))
         return result
 

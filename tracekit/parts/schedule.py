@@ -110,7 +110,7 @@ class Schedule:
             self._in_windows(together) if isinstance(first, InTime) else self._in_buckets(first, together[first])
             self._allow_for_lost_sends(together)
         except MemoryError:  # The other checks may still fit.
-            self.results |= dict.fromkeys(names, _ran_out(f"cutting the run {first.name}"))
+            self.results |= dict.fromkeys(names, _ran_out(f"splitting the run {first.name}"))
         return names
 
     def needs_help(self, sample: Execution) -> bool:
@@ -131,7 +131,7 @@ class Schedule:
             shared = [cut for cut in divided if self.place.engine.workers and isinstance(cut, ByColumn)]
             return [*shared, WHOLE if self._bytes(WHOLE) <= memory else whole]
         if not any(cut.proves for cut in divided):
-            self._note(name, _too_large("it cannot be cut into parts, and", needed, memory))
+            self._note(name, _too_large("this check cannot be split into parts, and", needed, memory))
         return divided
 
     def _after(self, name: str, cuts: list[Cut], sample: Execution) -> list[Cut]:
@@ -187,7 +187,7 @@ class Schedule:
         buckets = BUCKETS_PER_PART * max(1, ceil(self._rows(cut) / max(1, rows))) if isinstance(cut, ByColumn) else 1
         deal, common = Deal(), (self.job.outline, cut, buckets, self.place.scratch)
         for some in self.place.tasks(
-            f"cutting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]
+            f"splitting {cut.name}", deal_source, [(source, *common) for source in self.run.sources]
         ):
             deal.add(some)
         if LATER in deal.buckets:
@@ -202,7 +202,7 @@ class Schedule:
         tasks = [(blocks, cut, names, self.job) for blocks in parts if is_chosen or rows_in(blocks) <= capacity]
         doubts = [CheckResult(reasons=deal.doubts)]
         if len(tasks) < len(parts):
-            what, needed = f"its largest part has {largest:,} events, and", round(largest * self._row_bytes(cut))
+            what, needed = f"the largest part has {largest:,} events, and", round(largest * self._row_bytes(cut))
             doubts.append(_too_large(what, needed, self.place.engine.memory))
         try:
             for more in self.place.tasks(f"checking {cut.name}", _judge_or_refuse, tasks):
@@ -226,7 +226,7 @@ class Schedule:
             if isinstance(cut, InTime)
         ]
         progress = None if self.place.engine.workers else self.place.progress
-        self.place.progress("checking in time", 0, self.run.events)
+        self.place.progress("checking time windows", 0, self.run.events)
         task = (self.run, windows, self.job, self.sizes, self.place.scratch, progress)
         windows = next(self.place.engine.starmap(_judge_in_time, [task]))
         for one in windows:
@@ -295,14 +295,14 @@ class Schedule:
 
 
 def _too_large(what: str, needed: int, available: int) -> CheckResult:
-    why = f"{what} needs about {size(needed + BASE)} of memory, but may use {size(available + BASE)}"
-    step = f"--max-memory {ceil((needed + BASE) * 1.2 / 1e8) / 10:g}GB, on a machine that has it"
+    why = f"{what} needs about {size(needed + BASE)} of memory, but the limit is {size(available + BASE)}"
+    step = f"--max-memory {ceil((needed + BASE) * 1.2 / 1e8) / 10:g}GB, on a machine with that much memory"
     return CheckResult(reasons=(Statement(Why.MEMORY, why),), tried=(step,))
 
 
 def _ran_out(what: str) -> CheckResult:
-    why = Statement(Why.MEMORY, f"{what} takes more memory than there is", exhausted=True)
-    return CheckResult(reasons=(why,), tried=("allow more with --max-memory",))
+    why = Statement(Why.MEMORY, f"{what} needs more memory than is available", exhausted=True)
+    return CheckResult(reasons=(why,), tried=("raise --max-memory",))
 
 
 def _pass_on_interruption(findings: Findings) -> None:
@@ -336,7 +336,7 @@ def _judge_in_time(
             if all(one.stopped for one in windows):
                 break
             if progress:
-                progress("checking in time", done := done + len(piece), run.events)
+                progress("checking time windows", done := done + len(piece), run.events)
     except (KeyboardInterrupt, MemoryError) as error:
         end = _ran_out("a window") if isinstance(error, MemoryError) else CheckResult(reasons=(INTERRUPTED,))
         for one in windows:

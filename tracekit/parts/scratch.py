@@ -122,7 +122,7 @@ def _unusable(location: str, verb: str, error: Exception) -> TracekitError:
     number = getattr(error, "errno", None)
     return TracekitError(
         "TK109", f"scratch files cannot be {verb}", at=location, found=os.strerror(number) if number else str(error),
-        help="name a place with more room that every worker can reach: --scratch DIR",
+        help="use --scratch DIR to choose a folder that has more space and that every worker can reach",
     )  # fmt: skip
 
 

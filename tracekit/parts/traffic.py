@@ -24,8 +24,8 @@ from tracekit.parts.scratch import Block
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-NEW_IDS = Statement(Assumed.ORDER, "message ids: none is used again beyond the horizon (assumed)")
-REUSED_IDS = Statement(Why.OTHER_PART, "a message id is sent again in a later part of the run")
+NEW_IDS = Statement(Assumed.ORDER, "no message id is reused beyond the horizon (assumed)")
+REUSED_IDS = Statement(Why.OTHER_PART, "a message id is reused in a later part of the run")
 
 BY_ID = ByColumn(
     "by message, to compare ids",
@@ -112,6 +112,6 @@ def traffic_of(blocks: Sequence[Block], job: Job) -> Traffic:
     messages = Execution(part).messages
     orphans = without_send(part, messages, job.outline.sample)
     lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
-    why = (f"the send of what {part.event(row)} received is missing or not unique" for row in lost)
+    why = (f"the send of the message that {part.event(row)} received is missing or not unique" for row in lost)
     ids = int(np.count_nonzero(_by_id(messages, messages.sends)))
     return Traffic(ids, next((Statement(Why.EVENTS_MISSING, words) for words in why), None), not messages.sent_above)

@@ -102,7 +102,7 @@ class Windows:
         last = np.array([self.last_seq.get(name, -1) for name in new.processes], np.int64)
         if (late := new.seq[rows] <= last[new.process[rows]]).any():
             event = new.event(int(rows[late.argmax()]))
-            why = f"{event} is listed after later events of its process, so the run cannot be cut in time"
+            why = f"{event} is listed after later events of its process, so the run cannot be split into time windows"
             self.stop(Statement(Why.ORDER_UNKNOWN, why), "sort the rows by `seq`, and remove repeated ones")
             return False
         np.maximum.at(last, new.process[rows], new.seq[rows])
@@ -118,7 +118,11 @@ class Windows:
         state = _state(rows)
         execution = self._execution(rows, job, final)
         if len(execution.trace) != len(rows):
-            self.stop(Statement(Why.UNSUPPORTED, "a workload whose calls stand for transactions cannot be cut in time"))
+            self.stop(
+                Statement(
+                    Why.UNSUPPORTED, "a workload whose operations are transactions cannot be split into time windows"
+                )
+            )
             return {}
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
         window = Window(
@@ -150,7 +154,7 @@ class Windows:
 
     def _retract(self, carry: Carry, part: Trace) -> None:
         """Turns the violations of earlier windows into suspects, if this window may explain them all."""
-        why = Statement(Why.OTHER_PART, "later events show that the recording is late or lacks something")
+        why = Statement(Why.OTHER_PART, "later events show that the recording starts late or is missing events")
         for glob, rows in carry.retract.items():
             for name, merged in self.findings.items():
                 explained = (rows is None or rows[_rows_of(one, part)].any() for one in merged.sums.violations)
@@ -230,8 +234,8 @@ class Windows:
         spare = np.zeros(len(rows), np.bool_) if carry.spare is None else carry.spare
         keep = carry.keep | still_open | spare
         if (kept := int(np.count_nonzero(keep))) > self.max_kept:
-            why = f"later events may depend on {kept:,} earlier ones, and there is memory for {self.max_kept:,}"
-            self.stop(Statement(Why.MEMORY, why), "allow more with --max-memory")
+            why = f"later events may depend on {kept:,} earlier ones, but only {self.max_kept:,} fit in memory"
+            self.stop(Statement(Why.MEMORY, why), "raise --max-memory")
             return
         state = np.select([spare | (_state(rows) == SPARE), still_open], [SPARE, OPEN], SETTLED)
         handed = where(with_columns(rows, **{STATE: Column(state)}), keep)

@@ -75,4 +75,4 @@ def _query_error(error: Exception, query: str, execution: Execution) -> Tracekit
     found = str(error).strip().replace("\n\n", "\n").expandtabs(2)
     if "Table with name" in found:  # DuckDB knows only the views that were built, and suggests its own tables
         found = re.sub(r"\nDid you mean.*", "", found)
-    return TracekitError("TK324", "the query cannot be answered", found=found, help=step)
+    return TracekitError("TK324", "the query failed", found=found, help=step)

@@ -81,7 +81,9 @@ class Order:
         )
         if (low == high).any():
             found = names.dictionary[int((low == high).argmax())].as_py()
-            self.error = TracekitError("TK310", "the trace has no such event", found=found, want="PROCESS:PLACE, n1:40")
+            self.error = TracekitError(
+                "TK310", "the trace has no such event", found=found, want="PROCESS:SEQ, such as n1:40"
+            )
             raise self.error
         by_name: Int64 = np.append(np.where(high - low == 1, rows[low], -1), -1)
         return by_name.take(numbers_of(names.indices.fill_null(-1)))
@@ -92,7 +94,7 @@ class Order:
         if argument.null_count == len(argument):
             return pa.nulls(len(argument), pa.string())
         if not is_text(argument.type):
-            want = "a name such as 'n1:40', or a column of names: event, send, receive, invoke, completion"
-            self.error = TracekitError("TK324", "precedes and concurrent compare events", want=want)
+            want = "a name such as 'n1:40', or a column of event names (event, send, receive, invoke or completion)"
+            self.error = TracekitError("TK324", "the arguments of precedes and concurrent must be events", want=want)
             raise self.error
         return argument

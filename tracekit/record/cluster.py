@@ -218,10 +218,10 @@ class Cluster(ABC):
             if process.poll() is not None:
                 raise TracekitError(
                     "TK502",
-                    f"a server stopped by itself, with exit code {process.returncode}",
+                    f"a server exited unexpectedly with exit code {process.returncode}",
                     at=node,
                     found=self.last_lines(node),
-                    help="these are its last lines; if a fault came just before, it may be a bug of the server",
+                    help="these are its last lines; if a fault came just before, it may be a bug in the server",
                 )
 
     # Waiting
@@ -235,7 +235,7 @@ class Cluster(ABC):
                 raise TracekitError(
                     "TK503",
                     f"gave up waiting for {what} after {WAIT_LIMIT_S:.0f} s",
-                    found=", ".join(f"{node}: {self._role(node) or 'does not serve'}" for node in self.nodes),
+                    found=", ".join(f"{node}: {self._role(node) or 'not serving'}" for node in self.nodes),
                     help="check that the machine has free memory and disk space, and try again",
                 )
             time.sleep(0.03)

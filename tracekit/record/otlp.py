@@ -200,7 +200,7 @@ class _Handler(LocalHandler):
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
         if code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED:
-            explain = "the program speaks gRPC; set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
+            explain = "the program uses gRPC; set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
         reason = explain or "not an HTTP POST"
         self.server.note_refusal(reason, code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED or self._exports_spans())
         # OTLP asks for a google.rpc.Status. A span's Status encodes its message identically, and is installed.

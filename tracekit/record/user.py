@@ -31,17 +31,17 @@ def load(text: str) -> System:
     client = defined.get(name)
     if not isinstance(client, type):
         classes = [n for n, c in defined.items() if isinstance(c, type) and c.__module__ == defined["__name__"]]
-        problem = f"the file has no class {name}" if name else "no class is named"
+        problem = f"the file has no class {name}" if name else "no class name was given"
         raise _unusable(text, problem, listed([f"{file}:{one}" for one in classes or ["NAME"]], "or"))
     workloads = {n: w for n, w in WORKLOADS.items() if all(hasattr(client, method) for method in w.methods)}
     if not workloads:
         needs = "\n".join(f"{listed(w.methods)} for --workload {n}" for n, w in WORKLOADS.items())
-        raise _unusable(text, f"{name} lacks a method for every workload", needs)
+        raise _unusable(text, f"{name} does not have all the methods of any workload", needs)
     summary = "Run a workload with your own client."
     return System(Path(file).stem, summary, lambda target: client(target.endpoint), workloads=workloads)
 
 
 def _unusable(text: str, found: str, want: str | None = None) -> TracekitError:
     return TracekitError(
-        "TK505", "the client cannot be used", at=text, found=found, want=want, help="tracekit explain TK505"
+        "TK505", "cannot use the client", at=text, found=found, want=want, help="tracekit explain TK505"
     )

@@ -33,7 +33,7 @@ def describe_accounts(accounts: Sequence[Account], verbose: bool = False, most: 
         if len(harmless) > SHOWN_HARMLESS:
             lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
         if dismissals := [shape.dismiss for shape in shown if shape.dismiss]:
-            lines += ["to dismiss the lines that may matter, add to the mapping:", *dismissals]
+            lines += ["if these lines do not matter, add this to the mapping:", *dismissals]
     return [*lines, *_notes(accounts)]
 
 
@@ -75,4 +75,6 @@ def _notes(accounts: Sequence[Account]) -> Iterator[str]:
         else:
             yield note
     if unmatched:
-        yield "no line has " + "; ".join(f"{listed(values, 'or')} (`{where}`)" for where, values in unmatched.items())
+        yield "no line contains " + "; ".join(
+            f"{listed(values, 'or')} (`{where}`)" for where, values in unmatched.items()
+        )

@@ -66,9 +66,9 @@ class Divergence:
         """A sentence that says how much of the two runs is the same."""
         both = " and ".join(self.names)
         if self.first is None:
-            return f"The processes of {both} do the same: {count(self.total, 'event')}. Times are not compared."
+            return f"{both} have the same {count(self.total, 'event')}. Times are not compared."
         if not self.total:
-            return f"{both} have no beginning in common."
+            return f"{both} differ from their first events."
         return f"{both} begin with the same {count(self.total, 'event')}. Then they diverge."
 
     @property

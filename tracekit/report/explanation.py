@@ -24,12 +24,12 @@ def explanation_text(explanation: Explanation, width: int = 100, style: Style = 
         lines += [f"  {line}" for sentence in explanation.sentences for line in wrapped(clean(sentence), width - 2)]
     if explanation.order:
         widest = max(len(step.event) for step in explanation.order)
-        lines += ["", "  They take effect in this order:"]
+        lines += ["", "  The operations take effect in this order:"]
         for number, step in enumerate(explanation.order, 1):
             mark = style("   <- this one", "dim") if step.event == subject.event else ""
             lines.append(f"    {number}  {_line(step, widest)}{mark}")
     if explanation.rests_on:
-        lines += ["", *wrapped(clean(f"rests on: {'; '.join(explanation.rests_on)}"), width)]
+        lines += ["", *wrapped(clean(f"assumes: {'; '.join(explanation.rests_on)}"), width)]
     return "\n".join(lines)
 
 

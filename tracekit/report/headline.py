@@ -29,7 +29,7 @@ def tally(required: Sequence[CheckResult]) -> str:
     """``linearizable, 17 Raft rules, vector clocks``, or ``1 of 15 required checks violated, 1 unknown``."""
     judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
     if not judged:
-        return "no required check examined anything, so nothing is decided"
+        return "no required check found anything to examine"
     verdicts = [check.verdict for check in judged]
     violated, undecided = verdicts.count(Verdict.VIOLATED), verdicts.count(Verdict.UNKNOWN)
     checks = count(len(judged), "required check")

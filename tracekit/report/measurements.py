@@ -9,7 +9,7 @@ from tracekit.base.words import count, singular
 from tracekit.consistency.ladder import RELATED, any_violated
 from tracekit.results import CheckResult, Result, Verdict
 
-NOTHING_EXAMINED = "its events occur, but nothing in them could be examined"
+NOTHING_EXAMINED = "the run has events of this kind, but none of them could be examined"
 STALENESS = "consistency.bounded-staleness"
 MAX_REASON = 114
 
@@ -110,6 +110,6 @@ def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool) -> list[tup
             why.setdefault((family, reason), []).append(name)
     shown = 10_000 if verbose else MAX_REASON
     return [
-        (family, f"{', '.join(names)}: unknown: {textwrap.shorten(reason, shown, placeholder=' ...')}")
+        (family, f"{', '.join(names)}: unknown ({textwrap.shorten(reason, shown, placeholder=' ...')})")
         for (family, reason), names in why.items()
     ]

@@ -158,7 +158,7 @@ def _head(result: Result, width: int) -> str:
             continue
         first = next((f", first at {s['place']}" for s in trace.set_aside_first if s["reason"] == reason), "")
         ignored = f"  {count(number, 'line')} {reason}"
-        skipped = f"  set aside: {number:,} × {reason}{first}"
+        skipped = f"  skipped: {number:,} × {reason}{first}"
         lines += wrapped(clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width)
     return "\n".join(lines)
 
@@ -194,7 +194,7 @@ def _measurements_block(result: Result, width: int) -> str:
     facts = measured(result, verbose=True)
     if not facts:
         return ""
-    lines, before = [f"{'MEASURED':<{LABEL}}facts, never a failure"], ""
+    lines, before = [f"{'MEASURED':<{LABEL}}for information; these do not affect the verdict"], ""
     for family, fact in facts:
         first, *rest = wrapped(clean(fact), width - FAMILY - 4)
         lines.append(f"  {family if family != before else '':<{FAMILY - 1}} {first}")
@@ -216,7 +216,7 @@ def _assumptions_block(result: Result, verbose: bool, width: int) -> str:
     if broken := [one for one in result.broken_assumptions if verbose or not any(one in sentence for sentence in told)]:
         blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
     assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
-    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing but what is recorded or declared"], width))
+    blocks.append(_labelled_block("ASSUMES", [assumptions or "nothing beyond what is recorded or declared"], width))
     if verbose and result.not_checked:
         blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
     if result.again and not is_quiet:
@@ -251,7 +251,7 @@ def _assumptions(result: Result, verbose: bool, is_quiet: bool) -> list[str]:
     phrases = [one for one in phrases if not (is_quiet and _is_recorded(one))]
     drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
     others = [phrase for phrase in phrases if phrase not in drafted]
-    return [f"in the draft, {', '.join(drafted.values())}", *others] if drafted else others
+    return [f"in the drafted mapping, {', '.join(drafted.values())}", *others] if drafted else others
 
 
 def _is_recorded(assumption: str) -> bool:

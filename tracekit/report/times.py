@@ -22,13 +22,13 @@ class Times:
 
     COLUMNS = (
         ("true_time_ns", "the simulator's clock", "ns"),
-        ("time_ns", "the clocks of the processes, as recorded", "ns"),
+        ("time_ns", "each process's own clock", "ns"),
         ("index", "the recorder's index", ""),
     )
 
     def __init__(self, execution: Execution) -> None:
         trace = execution.trace
-        self.label, self.unit, self.name = "the row in the file", "", ""
+        self.label, self.unit, self.name = "position in the file", "", ""
         self.values: Rows = np.arange(len(trace))
         self.present = np.ones(len(trace), np.bool_)
         for name, label, unit in self.COLUMNS:

@@ -70,7 +70,7 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
                 renamed = replace(renamed, violation=violation, mark=replace(renamed.mark, cause=cause))
                 return renamed, anonymous, tuple(rewriter.notes())
     raise TracekitError(
-        "TK351", "with other names and values, the excerpt would not show the violation", at="--anonymize",
+        "TK351", "once anonymized, the excerpt would not show the violation", at="--anonymize",
         found=f"{target.mark.check}: {target.mark.anomaly}", help="nothing was written; shrink it without --anonymize",
     )  # fmt: skip
 
@@ -170,14 +170,16 @@ class _Rewriter:
         own = {step.event: step for step in violation.events}
         rows = [row for step in cause.events if (row := anonymous.find(self.event(step.event))) is not None]
         steps = tuple(own.get(step.event, step) for step in execution.witness(rows))
-        return to_stored(Cause(cause.code, f"{server} gave the response.", server, steps, violation.edges))
+        return to_stored(Cause(cause.code, f"{server} sent the response.", server, steps, violation.edges))
 
     def notes(self) -> Iterator[str]:
         yield "The excerpt still shows durations, the order of values, and protocol counters such as terms and indexes."
         if self.aliases.has_amounts:
-            yield "Amounts were scaled alike to keep their sums, so it also shows their ratios."
+            yield (
+                "All amounts were scaled by the same factor so that they still add up, so their ratios are visible too."
+            )
         if self.counts:
-            yield "The numbers in its values were not replaced, because calls count in steps of 1."
+            yield "The numbers in its values were not replaced, because its operations count in steps of 1."
         if numeric := [name for name in sorted(self.compared) if not _strings(self.trace.get(name))]:
             yield f"The numbers in {listed(numeric)} were not replaced, because the expression computes with them."
 

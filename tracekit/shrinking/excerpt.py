@@ -85,7 +85,7 @@ class Excerpt:
         export = exports()[format_of(path)]
         if any(same_file(path, source) for source in self._inputs):
             hint = "write to another file"
-            raise TracekitError("TK305", "the output would overwrite what is read", at=str(path), help=hint)
+            raise TracekitError("TK305", "the output would overwrite an input file", at=str(path), help=hint)
         try:
             with tempfile.TemporaryDirectory() as folder:
                 copy = Path(folder) / f"excerpt{path.suffix.lower()}"
@@ -106,7 +106,7 @@ def format_of(path: Path) -> str:
     if path.suffix.lower() not in FORMATS:
         raise TracekitError(
             "TK304", "an excerpt cannot be written in this format", at=str(path), want=".jsonl, .parquet or .csv",
-            help="other formats have no place for the mark that keeps it from passing as a whole run",
+            help="other formats cannot mark the file as an excerpt, so it could be mistaken for a complete run",
         )  # fmt: skip
     return FORMATS[path.suffix.lower()]
 
@@ -134,7 +134,7 @@ def excerpt_of(execution: Execution, settings: Settings, anonymize: bool, progre
     target, trace = _target(execution, violation), _plain(execution, violation)
     if anonymize and target.mark.needs:
         raise TracekitError(
-            "TK351", "the excerpt cannot be made anonymous", at="--anonymize",
+            "TK351", "the excerpt cannot be anonymized", at="--anonymize",
             found=f"it needs {target.mark.needs[0]}, and that code relies on the original names and values",
             help="shrink it without --anonymize",
         )  # fmt: skip
@@ -166,7 +166,7 @@ def _first_violation(result: Result, execution: Execution, patterns: Sequence[st
         return replace(violated[0].violations[0], check=violated[0].implied_by or violated[0].check)
     undecided = [check for check in chosen if check.verdict is Verdict.UNKNOWN]
     others = [check.check for check in result.checks if check.violations and check.implied_by is None]
-    found = "every required check holds" if any(chosen) else "no required check examined anything"
+    found = "every required check holds" if any(chosen) else "no required check found anything to examine"
     if undecided:
         found = f"{undecided[0].check} is undecided: {''.join(undecided[0].reasons[:1])}"
     hint = "tracekit analyze shows what was checked"
@@ -226,9 +226,12 @@ def _minimize(searches: list[Search], execution: Execution) -> tuple[Search, boo
         search = next(chain(guessing, filter(Search.is_shown_by_all, searches)), None)
         if search is None:
             raise TracekitError(
-                "TK351", "the violation does not appear in a copy of the run's events", at=execution.trace.path,
-                found=searches[0].target.violation.summary, help="it rests on how the logs were read, so send the logs",
-            )  # fmt: skip
+                "TK351",
+                "the violation does not appear in a copy of the run's events",
+                at=execution.trace.path,
+                found=searches[0].target.violation.summary,
+                help="the violation depends on how the logs were read, so share the original logs instead",
+            )
         minimal = search.run()
         if minimal or len(search.trace) < len(execution.trace):
             return search, minimal

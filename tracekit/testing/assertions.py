@@ -35,7 +35,7 @@ def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings])
     for name, checks in asked.items():
         if not checks & examined and result.verdict is not Verdict.VIOLATED:
             step = f"`{shell.command('explain', min(checks))}` says what it needs."
-            raise CheckFailed(f"{name} is unknown: the run has no events that it examines.\n{step}", result)
+            raise CheckFailed(f"{name} is unknown, because the run has no events for it to examine.\n{step}", result)
     result.raise_for_violation()
     return result
 

@@ -62,7 +62,7 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
         operations = [_with_number(op) if op.f in READS else op for op in operations]
     keyless = [call for call, op in zip(calls, operations, strict=True) if op.key is None and not call.literal]
     if keyless and any(op.key is not None for op in operations):
-        step = f"name its first parameter `key`, or {BY_HAND};\nif it changes nothing: wrap(client, METHOD=None)"
+        step = f"name its first parameter `key`, or {BY_HAND};\nif it changes nothing, use wrap(client, METHOD=None)"
         raise keyless[0].error_of("other calls have a key, but this one seems to have none", step)
     keys = key_texts([operation.key for operation in operations]).to_pylist()
     events = []
@@ -111,7 +111,7 @@ def _with_number(read: Operation) -> Operation:
 
 def _operation(call: Call, model: str | None) -> Operation:
     if "arguments" in call.unrecordable:
-        raise call.error_of(call.unrecordable["arguments"], f"use numbers, text, lists and dicts, or {BY_HAND}")
+        raise call.error_of(call.unrecordable["arguments"], f"use numbers, strings, lists and dicts, or {BY_HAND}")
     f, outcome, answer = call.f, call.outcome, call.answer
     builtin = not call.literal and (model is None or model in MODELS)
     if builtin:
@@ -122,7 +122,7 @@ def _operation(call: Call, model: str | None) -> Operation:
     else:
         key, values = call.arguments.get("key"), [value for name, value in call.arguments.items() if name != "key"]
     if "answer" in call.unrecordable and not (builtin and f in (*WRITES, *COUNTING, "delete", "acquire", "release")):
-        raise call.error_of(f"{call.unrecordable['answer']} as its answer", BY_HAND)
+        raise call.error_of(f"{call.unrecordable['answer']} as its result", BY_HAND)
     value = values[0] if len(values) == 1 else values or None
     return Operation(call.client, f, key, value, call.invoked, call.completed, outcome, answer)
 
@@ -139,18 +139,18 @@ def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[An
         wanted = VALUES[f]
     else:
         step = (
-            f'say what it is: wrap(client, {call.f}="write") if it always writes, "setnx" if it writes only a new key '
-            f'and says whether it did,\n"inc" if it counts; if it changes nothing: wrap(client, {call.f}=None)'
+            f'use wrap(client, {call.f}="write") if it always writes, "setnx" if it writes only a new key '
+            f'and returns whether it did,\n"inc" if it increments, or wrap(client, {call.f}=None) if it changes nothing'
         )
-        raise call.error_of(f"no built-in model has the call {call.f}", f"{step};\nor require a model of your own")
+        raise call.error_of(f"no built-in model has the operation {call.f}", f"{step};\nor require a model of your own")
     if len(given) == wanted + 1 and not any(name in KEYS for name in names[1:]) and names[0] not in NO_KEYS:
         return given[0], given[1:]
     if len(given) != wanted:
         want = ", ".join(["key", *((), ("value",), ("old", "new"))[wanted]])
-        raise call.error_of(f"the call is not {f}({want}), with or without the key", BY_HAND)
+        raise call.error_of(f"the call does not match {f}({want}), with or without the key", BY_HAND)
     if f == "put" and model is None:
-        step = 'say which: recorder.require(model="queue") or model="register"'
-        raise call.error_of("put without a key may be the call of a queue or of a register", step)
+        step = 'choose one with recorder.require(model="queue") or model="register"'
+        raise call.error_of("put without a key could be a queue operation or a register operation", step)
     return None, given
 
 

@@ -61,7 +61,7 @@ class RecordedTest:
                 self.recording.check()
         except CheckFailed as failure:
             if failure.result is not None and failure.result.verdict is Verdict.VIOLATED:
-                error.add_note(f"\nIn the calls recorded until then, {failure}")
+                error.add_note(f"\nIn the calls recorded before the failure, {failure}")
         except TracekitError:
             pass  # the test's own failure comes first
 

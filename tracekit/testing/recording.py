@@ -80,7 +80,9 @@ class Recording:
     def inherited(cls) -> Self:
         """The recording of the test that started this program. Raises TracekitError TK323 if there is none."""
         if VARIABLE not in os.environ or not Path(os.environ[VARIABLE], JOURNAL).is_file():
-            step = f"start this program in a test with the fixture recorder, or set {VARIABLE} to recorder.folder"
+            step = (
+                f"start this program from a test that uses the recorder fixture, or set {VARIABLE} to recorder.folder"
+            )
             raise TracekitError("TK323", "no test is recording", at=VARIABLE, help=step)
         return cls.__new__(cls)._attach(Path(os.environ[VARIABLE]), pid=0)
 
@@ -156,10 +158,10 @@ class Recording:
         if "model" in settings and not all(call.literal for call in self._journal.calls()):
             settings["model"] = with_counts(settings["model"])
         if not len(trace):
-            raise CheckFailed("nothing was recorded: call the object that recorder.wrap(client) returns")
+            raise CheckFailed("nothing was recorded; make your calls on the object that recorder.wrap(client) returns")
         if not self.logs and not trace.is_kind(Kind.OK).any():
-            errors = (f"; the first error: {call.error}" for call in self._journal.calls() if call.error)
-            raise CheckFailed(f"no recorded call succeeded, so nothing is decided{next(errors, '')}")
+            errors = (f"; the first error was {call.error}" for call in self._journal.calls() if call.error)
+            raise CheckFailed(f"no recorded call succeeded, so there is nothing to check{next(errors, '')}")
         only_calls = not self.logs and not transactional(execution_of(trace, settings))
         if only_calls and not patterns_of(settings) and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)

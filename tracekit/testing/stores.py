@@ -79,7 +79,7 @@ def _without_options(call: Call, end_ns: int) -> Call:
         if lifetime and not (
             type(lifetime) in (int, float) and call.invoked[1] + lifetime * LIFETIMES_NS[name] > end_ns
         ):
-            step = f"let the key live longer than the test, or leave {name} out"
+            step = f"let the key live longer than the test, or omit {name}"
             raise call.error_of("the key may have expired during the test, which no built-in model allows", step)
     f, answer = call.f, call.answer
     if options.get("nx") or options.get("xx"):

@@ -24,9 +24,9 @@ MAX_COLUMNS = 100_000
 MAX_PROCESSES = 10_000_000
 """The limit on the processes in a file. Each takes some hundred bytes, however few events it has."""
 
-NO_PROCESS = "the row names no process"
+NO_PROCESS = "the row has no process"
 UNKNOWN_KIND = f"the row has no known kind ({', '.join(KINDS)})"
-NO_SEQ = "the row has no place (seq) at its process"
+NO_SEQ = "the row has no sequence number (seq)"
 ROW_REASONS = (NO_PROCESS, UNKNOWN_KIND, NO_SEQ)
 """Why `assemble` skips a whole row."""
 
@@ -64,7 +64,7 @@ def assemble(
     if "vclock" in columns and not processes:
         raise TracekitError(
             "TK106",
-            "vector clocks are recorded, but nothing names their components",
+            "vector clocks are recorded, but their components are not named",
             at=at,
             want="metadata tracekit.processes, a JSON list of process names in the order of the components",
             help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
@@ -212,7 +212,7 @@ def validate_columns(names: Sequence[str], at: str, code: str = "TK104") -> None
 def other_header(at: str) -> TracekitError:
     """Returns error TK104 for concatenated tables whose columns are in different orders."""
     return TracekitError(
-        "TK104", "a second header has the columns in another order", at=at,
+        "TK104", "a second header has the columns in a different order", at=at,
         help="split the file at this line, and name both parts",
     )  # fmt: skip
 
@@ -306,7 +306,7 @@ def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log:
     lamport = columns.get("lamport")
     if isinstance(lamport, Column) and _is_int(lamport) and lamport.values.min(initial=0) < 0:
         bad = lamport.present & (lamport.values < 0)
-        if log.fields(bad, "a Lamport timestamp is negative or 2^63 and above", lamport, "lamport").any():
+        if log.fields(bad, "a Lamport timestamp is negative or at least 2^63", lamport, "lamport").any():
             changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
     vclock = columns.get("vclock")
     if isinstance(vclock, ListColumn) and isinstance(vclock.items, Column):
@@ -322,7 +322,7 @@ def _drop_invalid_clocks(columns: Mapping[str, AnyColumn], components: int, log:
         if len(wrong):
             negative[np.searchsorted(vclock.offsets, wrong, side="right") - 1] = True
             log.fields(
-                negative, "a vector clock has an entry that is negative, absent or 2^63 and above", vclock, "vclock"
+                negative, "a vector clock has an entry that is negative, missing or at least 2^63", vclock, "vclock"
             )
         if (long | negative).any():
             changed["vclock"] = ListColumn(vclock.offsets, vclock.items, vclock.present & ~(long | negative))
@@ -350,6 +350,6 @@ def _drop_out_of_range(
         if column.values.min(initial=0) > -MAX_TIME_NS and column.values.max(initial=0) < MAX_TIME_NS:
             continue
         bad = column.present & ((column.values <= -MAX_TIME_NS) | (column.values >= MAX_TIME_NS))
-        log.fields(bad, f"{name} is further from 0 than 146 years (2^62 ns)", column, name)
+        log.fields(bad, f"{name} is more than 146 years (2^62 ns) from 0", column, name)
         changed[name] = Column(column.values, column.present & ~bad)
     return changed

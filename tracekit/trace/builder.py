@@ -116,15 +116,15 @@ class TraceBuilder:
         found = f"{_quote(value)} ({type(value).__name__})"
         if good and type(value) is not type(first):
             found += f", after {_quote(first)} ({type(first).__name__}) at event {rows[0]}"
-        types = "int64, float64, bool, text, or a list of one of these, the same at all events"
+        types = "the same type in every event: int64, float64, bool, string, or a list of one of these"
         return TracekitError(
             "TK104",
-            f"column {name} cannot hold a value",
+            f"column {name} cannot hold this value",
             at=f"{at}, event {rows[good]}",
             found=found,
             want=str(FIELD[name].type) if name in FIELD else types,
-            help="give numbers of 2^63 and above, and what is neither number nor text, as text, at all events of the "
-            "column; tracekit explain trace-format describes the columns",
+            help="if a column has numbers of 2^63 or more, or values that are neither numbers nor strings, record all "
+            "of its values as strings; see tracekit explain trace-format",
         )
 
 

@@ -51,8 +51,8 @@ class Mark:
     def proof(self) -> str:
         """A clause that says whether the excerpt is enough to prove the violation."""
         if self.coverage is None:
-            return "the violation stands whatever was left out"
-        return "the violation may rest on the absence of events, so only the original proves it"
+            return "the violation stands regardless of what was left out"
+        return "the violation may depend on the absence of events, so only the original proves it"
 
     @property
     def statement(self) -> Statement:
@@ -60,7 +60,9 @@ class Mark:
         run = f"{self.original or 'a run'} with {count(self.events, 'event')}"
         needs = f"; it needs {listed(self.needs)}" if self.needs else ""
         cause = "; the cause was found in the original" if self.cause else ""
-        return Statement(Assumed.COVERAGE, f"this is an excerpt of {run}: {self.proof}{cause}{needs}", about="excerpt")
+        return Statement(
+            Assumed.COVERAGE, f"this is an excerpt of {run}, and {self.proof}{cause}{needs}", about="excerpt"
+        )
 
     def applied(self, trace: Trace) -> Trace:
         """The excerpt as the checks see it. Its events keep their names from the original."""
@@ -108,7 +110,7 @@ def mark_of(trace: Trace) -> Mark | None:
     for name, value in known.items():
         if not _SHAPES[name](value):
             raise TracekitError(
-                "TK107", "the mark of this excerpt is damaged", at=trace.path, found=f"{name}: {value!r:.80}",
+                "TK107", "the metadata of this excerpt is damaged", at=trace.path, found=f"{name}: {value!r:.80}",
                 help="run tracekit shrink on the original again",
             )  # fmt: skip
     values: dict[str, Any] = {name: tuple(one) if isinstance(one, list) else one for name, one in known.items()}

@@ -43,8 +43,8 @@ def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[st
     coverage: dict[str, Mapping[str, bool]] = {name: {"start": False, "end": True} for name in late}
     coverage.update((name, {"start": False, "end": False}) for name in absent)
     notes = tuple(
-        Statement(Assumed.READER, f"not recorded here: {what} of {_list(names)}", about="coverage")
-        for what, names in (("events", absent), ("the first events", late))
+        Statement(Assumed.READER, f"{what} of {_list(names)} are not recorded", about="coverage")
+        for what, names in (("the events", absent), ("the first events", late))
         if names
     )
     coverage.update(trace.run.coverage)
@@ -53,7 +53,9 @@ def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[st
 
 def index_from_line_order(why: str = "") -> Statement:
     """Says that a reader made up `index` from line order. `join` drops this statement together with the column."""
-    return Statement(Assumed.READER, "index: the order of the lines" + (f" ({why})" if why else ""), about="index")
+    return Statement(
+        Assumed.READER, "events are in the order of their lines" + (f" ({why})" if why else ""), about="index"
+    )
 
 
 def has_line_order(trace: Trace) -> bool:
@@ -158,15 +160,15 @@ def _refuse_spans(traces: Sequence[Trace]) -> None:
     numbered = [t for t in traces if "span.id" in t and (ids := t.get("message")) is not None and ids.texts is None]
     if len(numbered) > 1:
         raise TracekitError(
-            "TK240", "these files of spans cannot be joined", at=", ".join(t.path or "a trace" for t in numbered),
-            help="analyse them with --separate; tracekit explain TK240 says which files can be merged",
+            "TK240", "these span files cannot be joined", at=", ".join(t.path or "a trace" for t in numbered),
+            help="analyze them with --separate; tracekit explain TK240 says which files can be merged",
         )  # fmt: skip
 
 
 def _without_own_index(traces: Sequence[Trace]) -> list[Trace]:
     if sum("index" in trace for trace in traces) < 2:
         return list(traces)
-    note = "each log counts its own events (index), which orders nothing between them"
+    note = "each log numbers its own events, so `index` does not order events across logs"
     return [_without_index(trace, note) for trace in traces]
 
 
@@ -231,9 +233,9 @@ def _require_continuation(traces: Sequence[Trace]) -> None:
                     "TK208",
                     f"process {name} is in two logs that do not continue each other",
                     at=_paths((before, after)),
-                    found=f"places (seq) up to {end}, then from {start}",
-                    want=f"from {end + 1}, as in a log that was rotated",
-                    help="give each process its own name; a restarted process goes on in its own log",
+                    found=f"seq up to {end}, then from {start}",
+                    want=f"seq continuing from {end + 1}, as in a rotated log",
+                    help="give each process its own name; a restarted process must continue its own log",
                 )
 
 

@@ -141,4 +141,4 @@ def release_freed(*, even_if_kept: bool = False) -> None:
 
 def too_large(at: str, found: str = "") -> TracekitError:
     """Returns error TK114."""
-    return TracekitError("TK114", "this takes more memory than there is", at=at, found=found or None)
+    return TracekitError("TK114", "not enough memory", at=at, found=found or None)

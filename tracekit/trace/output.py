@@ -49,7 +49,7 @@ def _replace(target: Path, write: Callable[[BinaryIO], object]) -> None:
 def unwritable(what: str, path: str | os.PathLike[str], error: OSError) -> TracekitError:
     """Returns error TK109."""
     found = error.strerror or str(error).partition("\n")[0]
-    return TracekitError("TK109", f"{what} cannot be written", at=str(path), found=found)
+    return TracekitError("TK109", f"cannot write {what}", at=str(path), found=found)
 
 
 def same_file(path: str | os.PathLike[str], other: str | os.PathLike[str]) -> bool:

@@ -216,7 +216,7 @@ def account_of_rows(trace: Trace, total: int, used: int, reader: str) -> Account
     places = {entry.reason: entry.place for entry in reversed(skipped.first)}
     counts = {reason: skipped.counts[reason] for reason in ROW_REASONS if reason in skipped.counts}
     if lost := total - used - sum(counts.values()):
-        counts["rows that gave no event"] = lost
+        counts["rows that produced no event"] = lost
     shapes = (Shape(reason, places.get(reason, source), number, (ANY_FIELD,)) for reason, number in counts.items())
     return Account(source, reader, "row", total, used, 0, tuple(sorted(shapes, key=lambda shape: shape.count)))
 
@@ -233,7 +233,7 @@ def _read_accounts(metadata: dict[str, str]) -> tuple[tuple[Account, ...], SetAs
 def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     """Opens a file. dictionaries: keep strings dictionary-encoded. Raises TracekitError like `read_parquet`."""
     if not path.is_file():
-        raise TracekitError("TK101", "there is no such file", at=str(path))
+        raise TracekitError("TK101", "the file does not exist", at=str(path))
     with path.open("rb") as stream:
         head, size = stream.read(4), stream.seek(0, os.SEEK_END)
         stream.seek(max(0, size - 4))
@@ -258,10 +258,10 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     if tail != MAGIC or size < 12:
         raise TracekitError(
             "TK105",
-            "the file is cut off before its end",
+            "the file is truncated",
             at=str(path),
             found=f"{size:,} bytes without the closing {MAGIC!r}",
-            help="its writer was stopped before it closed the file; a Parquet file without its end cannot be read",
+            help="the writer probably stopped before closing the file, and Parquet cannot be read without its footer",
         )
     try:
         source = _source(path) if in_memory is None else pa.BufferReader(in_memory)
@@ -288,7 +288,7 @@ def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
     planner = pq.ParquetFile(source, metadata=meta, pre_buffer=True)
     source.close()
     if any(meta.row_group(group).num_columns != meta.num_columns for group in range(meta.num_row_groups)):
-        raise pa.ArrowInvalid("a row group has other columns than the file")
+        raise pa.ArrowInvalid("a row group's columns differ from the file's")
     with suppress(pa.ArrowInvalid):  # The file is closed. Damage is an OSError.
         planner.read(use_threads=False)
     types = [meta.schema.column(leaf).physical_type for leaf in range(meta.num_columns)]
@@ -296,7 +296,7 @@ def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
         for chunk, kind in zip(map(group.column, range(meta.num_columns)), types, strict=True):
             name = chunk.path_in_schema
             if chunk.physical_type != kind:  # Its statistics would abort the process.
-                raise pa.ArrowInvalid(f"column {name} has another type in a row group than in the file")
+                raise pa.ArrowInvalid(f"column {name} has a different type in a row group than in the file")
             if chunk.num_values < 0:
                 raise pa.ArrowInvalid(f"column {name} has a negative number of values")
 
@@ -319,11 +319,11 @@ def _check_version(metadata: dict[str, str], place: str) -> tuple[str, ...]:
     if not text.isdecimal() or not 1 <= int(text[:9]) <= VERSION:
         raise TracekitError(
             "TK108",
-            "the trace was written in a version of the schema that this tracekit does not read",
+            "this version of tracekit cannot read the trace's schema version",
             at=place,
             found=f"tracekit.version {text[:40]}",
             want=f"1 to {VERSION}",
-            help="a newer tracekit reads it",
+            help="upgrade tracekit",
         )
     return ()
 
@@ -341,10 +341,10 @@ def _processes(metadata: dict[str, str], place: str) -> list[str]:
     ):
         raise TracekitError(
             "TK107",
-            "the metadata entry tracekit.processes is no list of process names",
+            "the metadata entry tracekit.processes is not a list of process names",
             at=place,
             found=text[:80],
-            want='a JSON list of different names: ["n1", "n2"]',
+            want='a JSON list of distinct names, such as ["n1", "n2"]',
         )
     return processes
 

@@ -206,7 +206,7 @@ class Recorder:
             raise ValueError(f"the recorder itself fills in {', '.join(sorted(filled))}")
         with self._lock:
             if self._busy:
-                raise RuntimeError("a signal handler interrupted the recorder: record from the program's own flow")
+                raise RuntimeError("a signal handler interrupted the recorder; do not record from signal handlers")
             try:
                 self._busy = True
                 if self._closed:

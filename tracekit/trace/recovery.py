@@ -60,7 +60,7 @@ def lock(file: int, path: Path) -> None:
             "TK111",
             "another recorder is writing to this file",
             at=str(path),
-            help="every process records to a file of its own; the process's last incarnation may still be alive",
+            help="give each process its own file, and check that this process's previous incarnation has exited",
         )
 
 
@@ -78,7 +78,7 @@ def recover_state(file: int, path: Path, process: str) -> tuple[ClockState | Non
     head = _read(file, 0, STEP)
     if not head.startswith(METADATA[: len(head)]):
         found = head.split(b"\n")[0][:80].decode("utf-8", "replace")
-        raise _foreign_file(path, f"first line: {found}", "an empty file, or one that a recorder began")
+        raise _foreign_file(path, f"first line: {found}", "an empty file, or one that a recorder created")
     if b"\n" not in head and size < STEP:
         os.ftruncate(file, 0)  # the header itself is torn, so nothing was recorded
         return None, None
@@ -127,5 +127,5 @@ def _state_after(row: dict[str, Any], path: Path, process: str) -> ClockState:
 def _foreign_file(path: Path, found: str, want: str) -> TracekitError:
     return TracekitError(
         "TK110", "the file is not this process's log", at=str(path), found=found[:120], want=want,
-        help="a recorder goes on with its own file only; give each process a file of its own",
+        help="a recorder can only continue its own log, so give each process its own file",
     )  # fmt: skip

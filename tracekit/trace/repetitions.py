@@ -66,7 +66,7 @@ def declare_repeats(trace: Trace, repeats: str) -> Trace:
 
 def _guess(trace: Trace, again: Int64, doubtful: Int64) -> Guess:
     row = int(doubtful[0])
-    evidence = f"{trace.source(row) or trace.event(row)} repeats an earlier line word for word"
+    evidence = f"{trace.source(row) or trace.event(row)} is identical to an earlier line"
     return guess_separate_events(evidence, lambda: _without(trace, again))
 
 
@@ -74,7 +74,7 @@ def guess_separate_events(evidence: str, reread: Callable[[], Trace] | None = No
     """The guess that no line was shipped twice. Its sentence is the same for all logs, so that joined ones share it."""
     once = Alternative("such lines were shipped twice", evidence, "--repeats drop", reread, reverses=(VIOLATION,))
     return Guess(
-        Assumed.READER, "equal lines are separate events", "assumed", "--repeats keep", [once], about="repeats"
+        Assumed.READER, "identical lines are separate events", "assumed", "--repeats keep", [once], about="repeats"
     )
 
 
@@ -180,5 +180,5 @@ def _without(trace: Trace, again: Int64) -> Trace:
         kept = replace(kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.valid)})
     line = trace.get("line")
     lines = len(again) if line is None else len(np.unique(line.values[again]))
-    note = f"{count(lines, 'line')} repeated word for word, counted once"
+    note = f"{count(lines, 'duplicate line')} counted once"
     return replace(kept, inferred=(*kept.inferred, note), fragment=trace.fragment)

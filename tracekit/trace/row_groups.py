@@ -77,7 +77,7 @@ def read_columns(
     rows = meta.num_rows
     sizes = [meta.row_group(group).num_rows for group in range(meta.num_row_groups)]
     if sum(sizes) != rows or min(sizes, default=0) < 0:
-        raise pa.ArrowInvalid("the row groups have another number of rows than the file")
+        raise pa.ArrowInvalid("the row groups do not add up to the file's number of rows")
     readers, whole = {name: new_reader(name) for name in names}, range(len(sizes))
     # Named clocks number the processes in order of appearance, so they are read in order.
     parts = [

@@ -63,7 +63,7 @@ def _reaching(location: str) -> Iterator[None]:
         yield
     except (OSError, ValueError) as error:
         raise TracekitError(
-            "TK115", "the object storage cannot be read", at=location, found=str(error), help=SETTINGS
+            "TK115", "cannot read from object storage", at=location, found=str(error), help=SETTINGS
         ) from None
 
 

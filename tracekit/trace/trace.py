@@ -118,9 +118,9 @@ class SetAsides:
         return sum(number for reason, number in self.counts.items() if skip_kind(reason) is kind)
 
     def __str__(self) -> str:
-        """Returns a summary such as ``3 rows set aside, 4 lines ignored``, which is empty if nothing was skipped."""
+        """Returns a summary such as ``3 rows skipped, 4 lines ignored``, which is empty if nothing was skipped."""
         ignored = self.count_of(SkipKind.IGNORED)
-        parts = ((self.count - ignored, "row", "set aside"), (ignored, "line", "ignored"))
+        parts = ((self.count - ignored, "row", "skipped"), (ignored, "line", "ignored"))
         return ", ".join(f"{count(number, unit)} {what}" for number, unit, what in parts if number)
 
     def describe_relevant(self, matters: Callable[[str], bool]) -> str:
@@ -136,7 +136,7 @@ class SetAsides:
             return ""
         first = f" (first: {suspects[0].place}, {suspects[0].reason})" if suspects else ""
         number = total - len(kept) + len(suspects)
-        return f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} set aside{first}"
+        return f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} skipped{first}"
 
     spoiling = describe_relevant  # its released name
 
@@ -501,7 +501,7 @@ def _run_to_store(trace: Trace) -> Run:
             run = replace(run, repeats="unknown")
             continue
         for other in guess.alternatives:
-            question = f"{guess.chosen}, but {other.evidence}. To settle it, convert again with {guess.declare}"
+            question = f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with {guess.declare}"
             run = replace(run, unsure=(*run.unsure, question)) if VIOLATION in other.reverses else run
             run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
     return run

@@ -29,7 +29,7 @@ def read(path: Path) -> list[Trace]:
 
 FORMAT = Format(
     name="awdit",
-    summary="AWDIT's histories of transactions, as text",
+    summary="AWDIT's transaction histories, as text",
     can_read=lambda path, head: starts_with_match(rf"[-=\s]*+{STEP}[ \t\r]*+(?:\n|$)", head),
     read=read,
     example="w 0 1\n=====\nr 0 1",

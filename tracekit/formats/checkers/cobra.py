@@ -68,9 +68,12 @@ def read(path: Path) -> list[Trace]:
     """
     if not path.is_dir() and (others := sum(_is_log(log) for log in _logs(path.parent) if log != path)):
         raise TracekitError(
-            "TK247", "this log is one session of a history, and may read what the others wrote", at=str(path),
-            found=f"{count(others, 'other log')} beside it", help=f"name the folder instead: {path.parent}",
-        )  # fmt: skip
+            "TK247",
+            "this log is only one session of a history, and may read values that other sessions wrote",
+            at=str(path),
+            found=f"{count(others, 'other log')} in the same folder",
+            help=f"name the folder instead: {path.parent}",
+        )
     logs = _logs(path) if path.is_dir() else [path]
     tables, counts = zip(*map(_read_accesses, logs), strict=True)
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
@@ -91,7 +94,7 @@ def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
     data = read_binary(log)
     end, time = _intact_prefix(data)
     if end < len(data):
-        want = "a record S, records R and W, and a record C of the same transaction"
+        want = "an S record, then R and W records, then a C record for the same transaction"
         raise malformed(f"{log}, byte {end}", "a transaction that is damaged or cut off", want)
     sizes = np.fromiter(map(len, re.findall(rb"(?s)W.{24}|R.{32}|.{%d}" % (9 + time), data)), np.int64)
     ends = np.cumsum(sizes)
@@ -107,7 +110,7 @@ def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
 
 FORMAT = Format(
     name="cobra",
-    summary="Cobra's logs of transactions: a folder with a binary file for each session",
+    summary="Cobra's transaction logs: a folder with one binary file per session",
     can_read=can_read,
     read=read,
     can_read_folder=lambda folder: any(map(_is_log, _logs(folder))),

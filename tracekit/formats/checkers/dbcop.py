@@ -181,22 +181,22 @@ def _bincode_transactions(path: Path, data: bytes) -> Int64:
         at = len(data) + 1
     if at != len(data):
         what = "the end of the file" if at > len(data) else "more data after the last session"
-        raise malformed(f"{path}, byte {min(at, len(data))}", what, "as many transactions as the file announces")
+        raise malformed(f"{path}, byte {min(at, len(data))}", what, "as many transactions as the file declares")
     return np.array(table, np.int64).reshape(-1, 3).T
 
 
 FORMATS = (
     Format(
         name="dbcop-text",
-        summary="dbcop's histories of transactions, as text (*.hist)",
+        summary="dbcop's transaction histories, as text (*.hist)",
         can_read=lambda path, head: starts_with_match(rf"(?://.*+|[-\s])*+\[ *+{STEP}[\s\]]", head),
         read=read_text,
         example=TEXT,
     ),
-    Format("dbcop-json", "dbcop's histories of transactions, as JSON", _is_json, read_json, JSON),
+    Format("dbcop-json", "dbcop's transaction histories, as JSON", _is_json, read_json, JSON),
     Format(
         name="dbcop-bincode",
-        summary=f"dbcop's histories of transactions, binary ({BINCODE})",
+        summary=f"dbcop's transaction histories, binary ({BINCODE})",
         can_read=lambda path, head: _header_size(head) > 0,
         read=read_bincode,
         can_read_folder=lambda folder: (folder / BINCODE).is_file(),

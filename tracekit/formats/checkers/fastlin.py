@@ -62,9 +62,9 @@ def read(path: Path) -> list[Trace]:
         if match is None:
             if line.strip() and not line.lstrip().startswith("#"):
                 rejects.doubt([number])
-                rejects.add(number, "not a line of method, value, start and end", line)
+                rejects.add(number, "the line does not have a method, a value, a start and an end", line)
         elif match[1] not in METHODS:
-            rejects.add(number, "a method that is not known", line)
+            rejects.add(number, "unknown method", line)
         elif int(match[3]) >= int(match[4]):
             rejects.add(number, "the operation does not end after its start", line)
         else:
@@ -93,8 +93,8 @@ def _trace(path: Path, model: str, rows: list[tuple[str, str, str, str]], lines:
     }
     trace = assemble(
         columns, at=str(path), path=str(path), run=Run(model=model),
-        inferred=("clients: each operation its own, for the file names none",
-                  "real time: at equal times an end comes before a start, as fastlin has it"),
+        inferred=("each operation has its own client, because the file names no clients",
+                  "at equal times, an end comes before a start, as in fastlin"),
     )  # fmt: skip
     return rejects.close(trace, Clues(suspect=r"\d\s+\d+\s*$"))
 

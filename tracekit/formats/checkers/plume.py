@@ -26,7 +26,7 @@ def read(path: Path) -> list[Trace]:
     The lines of different transactions may interleave, and a session's transactions are ordered by their first lines.
     Nothing says which aborted accesses belong together, so each becomes its own transaction.
     """
-    data, want = read_bytes(path), "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with whole numbers"
+    data, want = read_bytes(path), "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
     sessions, session_of = factorize(session.values)
@@ -50,7 +50,7 @@ def _first_alike(numbers: Int64) -> Int64:
 
 FORMAT = Format(
     name="plume",
-    summary="Plume's and PolySI's histories of transactions, as text",
+    summary="Plume's and PolySI's transaction histories, as text",
     can_read=lambda path, head: starts_with_match(STEP, head),
     read=read,
     example="w(7,1,0,0)\nr(7,1,1,1)",

@@ -74,7 +74,7 @@ class Accesses:
         TracekitError: TK201 if there is no read or write.
         """
         if not len(self.txn):
-            raise TracekitError("TK201", "the history has no transaction", at=str(path), want="a read or a write")
+            raise TracekitError("TK201", "the history has no transactions", at=str(path), want="a read or a write")
         first = np.flatnonzero(np.append(True, np.diff(self.txn) != 0))
         aborted = np.zeros(len(first), np.int8) if self.aborted is None else self.aborted[first].astype(np.int8)
         items = {"f": coded(["r", "w"], self.write.astype(np.int8)), "key": self.key, "value": self.value}

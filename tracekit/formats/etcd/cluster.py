@@ -37,7 +37,7 @@ NEED_WALS = ("raft.log-matching", "raft.state-machine-safety", "raft.commit-*", 
 or from excerpts."""
 INTERLEAVED = Guess(
     Assumed.READER, "each member's log lines and write-ahead log are interleaved by term, vote and last entry",
-    "its records have no times", "",
+    "the write-ahead log has no timestamps", "",
 )  # fmt: skip
 
 
@@ -151,7 +151,7 @@ def _require_one_cluster(files: Sequence[File]) -> None:
             "the files belong to different etcd clusters",
             at=", ".join(clusters.values()),
             found=f"the cluster ids {', '.join(clusters)}",
-            help="analyse the files of each cluster separately",
+            help="analyze the files of each cluster separately",
         )
 
 
@@ -173,5 +173,5 @@ def _require_no_overlap(logs: Sequence[ServerLog], segments: Sequence[Segment]) 
                 "two files record the same period of one etcd member",
                 at=f"{first.path}, {second.path}",
                 found=f"member {first.member} in both",
-                help="leave out one of them",
+                help="omit one of them",
             )

@@ -40,7 +40,10 @@ SIGNATURE = (
 TYPES = {"put-operation": "put", "delete-operation": "delete", None: None}
 HASHED_FROM = 20
 """The recorder replaces values of at least this many bytes by their hash, except in the requests of transactions."""
-INFERRED = "requests are checked key by key: not that transactions and ranges are atomic, nor reads of old revisions"
+INFERRED = (
+    "requests are checked key by key, so the atomicity of transactions and ranges, and reads of old revisions, are "
+    "not checked"
+)
 
 
 class Access(NamedTuple):
@@ -100,7 +103,7 @@ def read(path: Path) -> list[Trace]:
         raise wrong_format(path, NAME, found, f"records such as  {EXAMPLE}")
     if requests and path.is_file() and path.absolute().parent.name.startswith("client-"):
         raise TracekitError(
-            "TK236", "this is only one client of a robustness report", at=str(path),
+            "TK236", "this file holds only one client of a robustness report", at=str(path),
             found="operations that may read what other clients wrote",
             help=f"name the report's folder: {shell.command('analyze', path.absolute().parent.parent)}",
         )  # fmt: skip

@@ -182,9 +182,7 @@ def _steps(path: Path, data: bytes, rejects: Ledger) -> Iterator[tuple[str, Step
         if not match or (hit.re is IN_JSON and not hit[3]):
             rejects.add(
                 line,
-                TORN
-                if hit.re is IN_JSON and start + hit.end() == len(data)
-                else "a line about Raft that cannot be understood",
+                TORN if hit.re is IN_JSON and start + hit.end() == len(data) else "a Raft line that was not understood",
                 text,
             )
             continue

@@ -84,9 +84,10 @@ def read_segment(path: Path) -> Segment:
                 "the write-ahead log is damaged",
                 at=f"{path}, record {count + 1:,} at byte {end:,}",
                 found="a record that is malformed or does not match its checksum (CRC-32C)",
-                help=f"copy the file again, or analyse the intact part: the first {end} bytes of the unpacked file",
+                help=f"copy the file again, or analyze only its intact part, which is the first {end} bytes after "
+                "decompression",
             )
-        rejects.add(count + 1, reason, f"{used - end:,} bytes from byte {end:,} on")
+        rejects.add(count + 1, reason, f"{used - end:,} bytes starting at byte {end:,}")
     names = _published_names(data, end)
     member, cluster = hexadecimal(records[1, VALUE]), hexadecimal(records[1, INDEX])
     checksums = int(records[0, VALUE]), checksum

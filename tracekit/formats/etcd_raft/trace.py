@@ -69,10 +69,11 @@ MESSAGES = {
 INFERRED = (
     Guess(
         Assumed.READER,
-        "messages matched by content: the k-th received of identical ones follows the k-th sent, or else the last one",
+        "messages are matched by content, identical ones arrive in the order sent, and any extra copy duplicates the "
+        "last one",
         "they have no ids", "",
     ),
-    "terms of log entries rebuilt by replay of lengths and messages; their commands are not recorded",
+    "the terms of log entries are reconstructed from log lengths and messages, and their commands are not recorded",
 )  # fmt: skip
 CLUES = Clues(suspect=r'"(?:nid|role|conf)": ?["\[]|"tag": ?"trace"', may_be_torn=True)
 NOT_JSON = "not JSON"
@@ -109,11 +110,14 @@ def read(path: Path) -> list[Trace]:
     if not events:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
     rejects.use(list(undone))
-    lost = f"left out: {count(len(undone), 'step')} that a crash undid before anybody heard of them"
+    lost = f"ignoring {count(len(undone), 'step')} lost in a crash and never seen by another node"
     inferred = INFERRED + (lost,) * bool(undone)
     trace = rejects.close(builder.build(at=str(path), path=str(path), inferred=inferred), CLUES)
     if number := rows.configurations.unexplained:
-        why = f"configurations in the logs are not rebuilt: the recorded changes do not explain line {number}"
+        why = (
+            "configurations in the logs are not reconstructed, because the recorded changes do not explain line "
+            f"{number}"
+        )
         columns = {name: column for name, column in trace.columns.items() if name != "raft.entry_configurations"}
         trace = replace(trace, columns=columns, inferred=(*inferred, why))
     return [as_log(trace)]

@@ -90,7 +90,7 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
     elif "txn" in trace and step_names(trace) == {"r", "w"}:  # Any other first value comes from a missing write.
         trace = replace(trace, run=trace.run.inferring("rw-register:initial=nil"))
     coverage = {name: {"start": False, "end": True} for name in clients}
-    note = Statement(Assumed.READER, f"not recorded here: the start of the test ({evidence})", about="coverage")
+    note = Statement(Assumed.READER, f"the start of the test is not recorded ({evidence})", about="coverage")
     return replace(trace, run=replace(trace.run, coverage=coverage), inferred=(*trace.inferred, note))
 
 
@@ -121,7 +121,7 @@ def _maybe_filled(trace: Trace, choice: Choice, evidence: str) -> Trace:
     if "key" not in trace and _first_of_consecutive_indexes(trace) >= LATE_INDEX:
         guess = Guess(Assumed.INITIAL_VALUE, "initial value: any", evidence, option)
         return replace(filled, inferred=(*trace.inferred, guess))
-    other = Alternative("the store was filled before", evidence, option, lambda: filled, reverses=(VIOLATION,))
+    other = Alternative("the store already held data", evidence, option, lambda: filled, reverses=(VIOLATION,))
     declare = choice.option(initial=choice.model.empty)
     guess = Guess(Assumed.INITIAL_VALUE, "the test starts here", "assumed", declare, [other])
     return replace(trace, inferred=(*trace.inferred, guess))
@@ -148,7 +148,7 @@ def _why_excerpt(trace: Trace) -> str | None:
         return f"Maelstrom counts broadcasts from 0, and these start at {lowest}"
     if _has_old_count(trace):
         return "the first read is far above what was added"
-    return "a list starts with elements that nobody appends" if _has_old_list(trace) else None
+    return "a list starts with elements that no operation appends" if _has_old_list(trace) else None
 
 
 def _late_transaction_key(trace: Trace) -> int:
@@ -261,7 +261,7 @@ def with_fresh_keys(trace: Trace) -> Trace:
     early = operations.completion[reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])]
     if len(unique(value.values[early[value.present[early]]])) < 2:
         return trace
-    evidence = "jepsen.independent starts every key anew, and the test is recorded from its first key on"
+    evidence = "jepsen.independent starts every key empty, and the history begins with the test's first key"
     guess = Guess(Assumed.INITIAL_VALUE, "initial value: nil", evidence, f"--model {MODEL}")
     return replace(trace, run=trace.run.inferring(MODEL), inferred=(*trace.inferred, guess))
 

@@ -113,9 +113,9 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     anonymous = bool((invoke | ok).any() and not (process.present & (invoke | ok)).any())
     if anonymous:
         excerpt.require_whole("a history without :process", "give every operation a :process")
-    rows.skip(~process.present & (not anonymous), "the operation names no process")
+    rows.skip(~process.present & (not anonymous), "the operation has no process")
     known = np.array([text in KINDS for text in texts_of(kind)] + [False])
-    rows.skip(~known[kind.values], "the operation's type is none of invoke, ok, fail, info")
+    rows.skip(~known[kind.values], "the operation's type is not invoke, ok, fail or info")
     if not rows.usable.any() and (maps.status == TOO_MANY).any() and TYPE.search(head_of(path)):
         raise TracekitError("TK117", REASONS[TOO_MANY], at=str(path), help="move rare keys into one nested map")
     if not rows.usable.any():
@@ -126,7 +126,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     if anonymous and not apart:
         inferred += (_guess_clients(path, bool(invoke.any())),)
     if maps.open > 0:
-        rejects.add(len(rejects.status) + 1, "the list of operations is not closed: its end may be missing")
+        rejects.add(len(rejects.status) + 1, "the list of operations is not closed, so its end may be missing")
     lines, always_kept = rows.lines, {"value"} if maps.has_values else set()  # nil is a result too
     if (pasted and pasted.are_cited) or not rows.usable.all():
         kept = np.flatnonzero(rows.usable)
@@ -191,7 +191,7 @@ def _columns(path: Path, maps: Maps, rows: _Rows, process: Column) -> tuple[dict
 def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool) -> Column:
     """Numbers the clients of a history that names none. As in Jepsen, an `info` ends a process.
 
-    apart: whether each operation has a client of its own. That is always so if no invocation is recorded.
+    apart: whether each operation has its own client. That is always so if no invocation is recorded.
     """
     unnamed = np.flatnonzero(rows.usable & ~process.present)
     invoke, info = (kind.values[unnamed] == kind.code(name) for name in ("invoke", "info"))
@@ -203,7 +203,7 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
         raise TracekitError(
             "TK201", "the operations of this Jepsen history overlap, and have no :process",
             at=f"{path}, line {rows.rejects.line_of(rows.lines)[row]}", found=shorten(text),
-            help="add the client to each map, as in :process 0; it says which response belongs to which call",
+            help="add the client to each map, as in :process 0, so that responses can be matched with invocations",
         )  # fmt: skip
     else:
         ends = ~invoke if apart else info
@@ -216,12 +216,18 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
 def _guess_clients(path: Path, with_invocations: bool) -> Guess:
     declare = "give every operation a :process"
     if not with_invocations:
-        return Guess(Assumed.READER, "clients: one for each operation", "no :process", declare)
+        return Guess(Assumed.READER, "each operation has its own client", "no :process", declare)
     other = Alternative(
-        "each operation has a client of its own", "the history has no :process", declare,
+        "each operation has its own client", "the history has no :process", declare,
         lambda: read_excerpt(path, Excerpt(), apart=True), reverses=(VIOLATION,),
     )  # fmt: skip
-    return Guess(Assumed.READER, "clients: one", "no :process, and calls and responses alternate", declare, [other])
+    return Guess(
+        Assumed.READER,
+        "there is a single client",
+        "no :process, and invocations and responses alternate",
+        declare,
+        [other],
+    )
 
 
 def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Bool, tuple[str, ...]]:
@@ -237,7 +243,7 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
     calls[process.values[invoke]] = True
     if (unsure := ok & (named & ~calls)[process.values]).any():
         calls[process.values[unsure & isin(f.values, f.values[invoke])]] = True
-    guess = Guess(Assumed.READER, "clients: also processes with names", "they call operations", "number the clients")
+    guess = Guess(Assumed.READER, "named processes are clients too", "they invoke operations", "number the clients")
     return (named & ~calls)[process.values] & usable, (guess,) if (named & calls).any() else ()
 
 

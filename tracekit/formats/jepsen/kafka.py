@@ -88,7 +88,9 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
             "they were assigned their keys", "the history does not show how they got their keys", declare,
             lambda: _restate(history, f, ellipses, stay=True), reverses=(PASS,),
         )  # fmt: skip
-        guess = Guess(Assumed.READER, "consumers may move between polls", "as subscribers do", declare, [other])
+        guess = Guess(
+            Assumed.READER, "consumers may change position between polls", "as subscribers do", declare, [other]
+        )
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return replace(trace, accounts=history.accounts)
 

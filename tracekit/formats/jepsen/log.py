@@ -93,7 +93,7 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans) and SETUP.search(data):
         raise TracekitError(
-            "TK201", "this log of Jepsen has no operations", at=str(path), found="a test that ended during its setup",
+            "TK201", "this Jepsen log has no operations", at=str(path), found="a test that ended during its setup",
             help="the end of the log may say why; if the test did run, name its history.edn", kind=ErrorKind.EMPTY_FILE,
         )  # fmt: skip
     if not len(spans):

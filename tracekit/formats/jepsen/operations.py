@@ -41,7 +41,7 @@ def operation_columns(
             inferred = (
                 Guess(
                     Assumed.READER,
-                    "keys: every value is a pair [key value]",
+                    "every value is a [key value] pair",
                     evidence,
                     "give every operation a :key",
                     about="key",

@@ -24,7 +24,9 @@ def real_time(trace: Trace) -> Trace:
     if index is not None and index.present.all():
         return _doubt_restart(trace, index)
     if index is not None and _first_step_back(index, client) is not None:
-        return _with(trace, index, Guess(Assumed.READER, "real time: :index", "it contradicts the lines", DECLARE))
+        return _with(
+            trace, index, Guess(Assumed.READER, "real time: :index", "it differs from the order of the lines", DECLARE)
+        )
     why = "no :index" if index is None else f"{count(int((~index.present).sum()), 'operation')} without :index"
     by_lines = Guess(Assumed.READER, "real time: the order of the operations in the file", why, DECLARE, about="index")
     time = trace.get("time_ns") or _ranks(trace.get("jepsen.time"))
@@ -47,7 +49,7 @@ def _doubt_restart(trace: Trace, index: Column) -> Trace:
             break
         evidence = f":index starts again at {trace.place(row)}"
         other = Alternative("another history starts there", evidence, "split the file at that line")
-        guess = Guess(Assumed.READER, "the file is one history", "assumed", "number its operations anew", [other])
+        guess = Guess(Assumed.READER, "the file is one history", "assumed", "renumber its operations", [other])
         return replace(trace, inferred=(*trace.inferred, guess))
     return trace
 

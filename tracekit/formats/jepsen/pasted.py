@@ -73,7 +73,7 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
     own = [span for span in spans if not has_results or not _is_cited(data, *span)]
     if not own and _KNOSSOS.search(data):
         raise TracekitError(
-            "TK201", "this is the result of Knossos, not a history", at=str(path),
+            "TK201", "this is output from Knossos, not a history", at=str(path),
             found="the orders that it tried, without the operations before them",
             help="name history.edn or history.txt from the test's store, or paste its lines around these operations",
         )  # fmt: skip
@@ -101,7 +101,9 @@ def find_pasted(path: Path, data: bytes, suspect: str) -> Pasted | None:
 def as_selection(trace: Trace, pasted: Pasted) -> Trace:
     """Keeps the operations that a checker cites from passing for a whole history."""
     declare = "name the test's history.edn"
-    other = Alternative("the others count too", "a checker cites only a part of a history", declare, reverses=(PASS,))
+    other = Alternative(
+        "the other operations matter too", "a checker cites only part of a history", declare, reverses=(PASS,)
+    )
     guess = Guess(Assumed.READER, "the cited operations are all that matter", "assumed", declare, [other])
     return _with_versions(replace(trace, inferred=(*trace.inferred, guess)), pasted.successions)
 
@@ -122,7 +124,7 @@ def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Tra
     for step in np.flatnonzero(f.values != f.code("r")).tolist():
         versions[step] = numbers.get(str(keys.at(step)).strip('"'), {}).get(str(values.at(step)).strip('"'), -1)
     steps = replace(txn, items={**txn.items, "version": Column(versions, versions >= 0)})
-    note = Statement(Assumed.ORDER, "order of writes: as Elle's explanation says")
+    note = Statement(Assumed.ORDER, "the order of writes is taken from Elle's explanation")
     return replace(trace, columns={**trace.columns, "txn": steps}, inferred=(*trace.inferred, note))
 
 

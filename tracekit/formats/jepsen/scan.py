@@ -32,11 +32,11 @@ MEANINGFUL = (*NAMED, "key", "index", "time")
 """Other keys, such as an exception, may hold whatever Clojure prints. If that is not EDN, it is kept as a string."""
 
 REASONS = {
-    UNUSUAL: "a key that is no string",
+    UNUSUAL: "a key that is not a string",
     NO_MAP: "not an operation (a map)",
     3: "the operation is not closed, or its brackets do not match",
     4: "a key without a value",
-    5: "a key stands twice",
+    5: "duplicate key",
     TOO_MANY: f"the history has more than {MAX_KEYS} different keys",
 }
 _JSON_MAP = re.compile(rb'\{\s*(?:\}|"[^"\\]*(?:\\.[^"\\]*)*"\s*:\s*(?:["\[{\-0-9]|true|false|null))')
@@ -367,5 +367,5 @@ def _canonical_json(text: str) -> str | None:
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     plain = dict(pairs)
     if len(plain) != len(pairs):
-        raise ValueError("a key stands twice in an object")
+        raise ValueError("duplicate key in an object")
     return plain

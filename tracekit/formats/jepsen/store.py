@@ -71,7 +71,7 @@ def with_test(trace: Trace, path: Path, log: bytes | None = None, start: Start =
     if not model and not claims:
         return trace
     recorded = ", ".join(filter(None, [workload, *levels, model if "=" in (model or "") else ""]))
-    note = Statement(Assumed.MODEL, f"the test: {recorded} (from {name})")
+    note = Statement(Assumed.MODEL, f"Jepsen test: {recorded} (from {name})")
     return replace(trace, run=replace(trace.run.inferring(model), claims=claims), inferred=(*trace.inferred, note))
 
 

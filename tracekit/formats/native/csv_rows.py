@@ -35,7 +35,7 @@ from tracekit.trace.schema import FIELD, REQUIRED
 from tracekit.trace.trace import CSV_ESCAPED
 from tracekit.vocabulary import domain_fields
 
-WRONG_WIDTH = "the row has not as many cells as the header"
+WRONG_WIDTH = "wrong number of columns"
 MAX_HEADER = 1 << 20
 
 

@@ -135,7 +135,7 @@ class Clocks:
         if not components and any(batch.null_count < len(batch) for batch in lists):
             raise TracekitError(
                 "TK106",
-                "vector clocks are recorded as lists, but nothing names their components",
+                "vector clocks are recorded as lists, but their components are not named",
                 at=at,
                 want="a first line with tracekit.processes, a list of process names in the order of the components",
                 help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',

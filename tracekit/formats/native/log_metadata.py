@@ -95,9 +95,9 @@ class Metadata:
         version = row.get("tracekit.version", VERSION)
         if type(version) is not int or not 1 <= version <= VERSION:
             raise TracekitError(
-                "TK108", "the log was written in a version of the schema that this tracekit does not read", at=at,
+                "TK108", "this version of tracekit cannot read the log's schema version", at=at,
                 found=f"tracekit.version {version!r:.40}", want=f"a number from 1 to {VERSION}",
-                help="a newer tracekit reads it",
+                help="upgrade tracekit",
             )  # fmt: skip
         self._unclosed |= self.sections > 0 and not self._ended
         self.headers.append(line)
@@ -118,11 +118,11 @@ class Metadata:
     def _take_processes(self, value: Any, at: str) -> None:
         names = isinstance(value, list) and all(isinstance(p, str) and p for p in value)
         if not names or len(set(value)) != len(value):
-            raise _malformed("processes", value, 'a list of different names: ["n1", "n2"]', at)
+            raise _malformed("processes", value, 'a list of distinct names, such as ["n1", "n2"]', at)
         self.processes = value
 
     def _take_columns(self, value: Any, at: str) -> None:
-        want = f"an object from a column's name to its type: {', '.join(sorted(TYPES))}"
+        want = f"an object that maps column names to these types: {', '.join(sorted(TYPES))}"
         if not isinstance(value, dict):
             raise _malformed("columns", value, want, at)
         for kind in value.values():
@@ -172,5 +172,5 @@ class NativeLog(NamedTuple):
 
 def _malformed(name: str, value: Any, want: str, at: str) -> TracekitError:
     return TracekitError(
-        "TK107", f"the metadata entry tracekit.{name} has the wrong form", at=at, found=str(value)[:80], want=want
+        "TK107", f"the metadata entry tracekit.{name} is malformed", at=at, found=str(value)[:80], want=want
     )

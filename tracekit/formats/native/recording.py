@@ -252,11 +252,11 @@ class _Log:
         def bad(row: int, value: Any) -> None:
             batch = bisect_right(self.starts, row) - 1
             self.rejects.add(
-                int(self.lines[batch][row - self.starts[batch]]), f"{name}: no {shown}", quote(value), name
+                int(self.lines[batch][row - self.starts[batch]]), f"{name} is not a valid {shown}", quote(value), name
             )
 
         want = self.wants[name] = _want(name, self.metadata.columns)
-        shown = want if isinstance(want, str) else "list of micro-operations" if want else "usable value"
+        shown = want if isinstance(want, str) else "list of micro-operations" if want else "value"
         shown = "vector clock" if name == "vclock" else shown
         field = self.fields[name] = _collector(name, want, bad)
         field.skip(done)
@@ -370,7 +370,7 @@ def _continues(last: dict[str, Any], following: dict[str, Any]) -> bool:
 
 FORMAT = Format(
     name=NAME,
-    summary="tracekit's own logs: JSON Lines with the schema's columns, as the Recorder writes them",
+    summary="tracekit's own JSON Lines, as written by the Recorder",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

@@ -165,7 +165,7 @@ def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejec
     """Moves the values that could not be read to the ledger, column by column."""
     for name, found in problems.items():
         for row, text in found:
-            rejects.add(int(lines[row]), f"{name}: a value of another type", text, name)
+            rejects.add(int(lines[row]), f"{name} has a value of the wrong type", text, name)
         found.clear()
 
 
@@ -298,7 +298,7 @@ _WORDS = {
 
 FORMAT = Format(
     name=NAME,
-    summary="CSV with the schema's columns (process, kind, ...); others through a mapping file",
+    summary="CSV with tracekit's columns (process, kind, ...); other CSV files need a mapping",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

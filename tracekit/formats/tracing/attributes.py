@@ -53,7 +53,7 @@ class Attributes:
         kept = min(max(MAX_CELLS // max(events, 1), MIN_COLUMNS), MAX_COLUMNS)
         if len(frequent) > kept:
             rest = count(len(frequent) - kept, "rarer one")
-            sentence = f"the {kept} most frequent attributes of spans are kept, {rest} left out"
+            sentence = f"only the {kept} most frequent span attributes are kept ({rest} dropped)"
             self.inferred = (Statement(Assumed.READER, sentence, left_out=tuple(frequent[kept:])),)
         return {column_name(name): self._column(name, place, events) for name in sorted(frequent[:kept])}
 

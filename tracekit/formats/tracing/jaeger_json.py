@@ -112,7 +112,7 @@ def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], in
 
 FORMAT = Format(
     name=NAME,
-    summary="Jaeger's JSON: what its page downloads and its API answers",
+    summary="Jaeger's JSON, as downloaded from its UI or returned by its API",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

@@ -28,7 +28,7 @@ from tracekit.trace.trace import NO_EVENT
 BLOCK, BATCH = 1 << 22, 1 << 16
 """Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five times as fast."""
 TRUNCATED, NOT_JSON = "the document is cut off", "not JSON"
-STRAY = "a record outside the lists that the format has"
+STRAY = "a record outside the lists that the format defines"
 SPAN_KEYS = (b'"spanId"', b'"spanID"', b'"span_id"', b'"traceId"')
 OTHER_SIGNALS = ("resourceMetrics", "resourceLogs", "resourceProfiles", "resource_metrics", "resource_logs")
 """OpenTelemetry's metrics and logs may be in the same file, and refer to spans."""

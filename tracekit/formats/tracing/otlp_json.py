@@ -119,7 +119,7 @@ def value_of(value: Any) -> Any:
 
 FORMAT = Format(
     name=NAME,
-    summary="OpenTelemetry's spans as JSON: the collector's file exporter, Tempo, Jaeger's OTLP",
+    summary="OpenTelemetry spans as JSON, from the collector's file exporter, Tempo or Jaeger",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

@@ -229,7 +229,7 @@ def _value(value: AnyValue) -> Any:
 
 FORMAT = Format(
     name=NAME,
-    summary="OpenTelemetry's spans as protobuf: tracekit record otlp, the collector's file exporter",
+    summary="OpenTelemetry spans as protobuf, from tracekit record otlp or the collector's file exporter",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

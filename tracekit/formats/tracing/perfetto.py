@@ -107,7 +107,7 @@ class _Log:
                 else:
                     self.rejects.ignored += 1
             except (KeyError, TypeError, ValueError, OverflowError):
-                self.rejects.add(line, "the trace event lacks a field, or has one of a wrong type")
+                self.rejects.add(line, "the trace event lacks a field, or has one of the wrong type")
         self.entries.append(np.array(entries, ENTRY))
 
     def _entries(self, event: dict[str, Any], line: int) -> list[tuple[int, ...]]:
@@ -224,8 +224,8 @@ def _trace(path: Path, log: _Log, entries: Any) -> Trace:
     columns["span.name"] = coded(names, np.where(span >= 0, events["name"], -1))
     columns["span.duration_ns"] = Column(events["time"] - start, ends)
     loose = int((events["what"] >= OUT).sum()) - 2 * len(sends)
-    inferred = [f"{count(loose, 'flow event')} without the other end: not used to order events"] * (loose > 0)
-    inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects: not read"] * (log.skipped > 0)
+    inferred = [f"{count(loose, 'flow event')} without a matching end, not used to order events"] * (loose > 0)
+    inferred += [f"{count(log.skipped, 'record')} of counters, samples and objects ignored"] * (log.skipped > 0)
     return assemble(
         columns, at=str(path), path=str(path), run=Run(system="Chrome trace"), set_aside=log.rejects.result(),
         inferred=tuple(inferred),

@@ -141,7 +141,7 @@ class Spans:
         maker = _TraceMaker(self, text, numbers)
         trace = maker.trace(path, format)
         account = count_records(self.rejects, reader, len(maker.kept) + maker.repeated + self.merged)
-        sampled = [f"only some requests are recorded: {sign}"] if (sign := stated_sampling(trace)) else []
+        sampled = [f"only some requests are recorded ({sign})"] if (sign := stated_sampling(trace)) else []
         return replace(trace, accounts=(account,), inferred=(*trace.inferred, *sampled))
 
 
@@ -238,7 +238,7 @@ class _TraceMaker:
         good = np.ones(self.spans.count, np.bool_)
         for mask, why in (
             (~self.text["id"].present, "the span has no id"),
-            (start < (1 if start.max(initial=0) > YEAR_NS else 0), "the span has no beginning"),
+            (start < (1 if start.max(initial=0) > YEAR_NS else 0), "the span has no start time"),
         ):
             bad = np.flatnonzero(good & mask)
             rejects.add_many(lines[bad].tolist(), why, lambda k, bad=bad: str(self.text["name"].at(int(bad[k])) or ""))  # type: ignore[misc]
@@ -255,7 +255,7 @@ class _TraceMaker:
         again = np.all([np.diff(column[order].astype(np.int64)) == 0 for column in same], axis=0)
         if again.any():
             self.repeated = int(again.sum())
-            self.inferred.append(f"{count(self.repeated, 'span')} recorded again, counted once")
+            self.inferred.append(f"{count(self.repeated, 'span')} recorded more than once, counted once")
             first = np.sort(order[np.append(True, ~again)])
             self.kept, f = self.kept[first], self.family
             self.family = Family(f.trace[first], f.id[first], f.parent[first], f.kind[first], f.place[first])
@@ -399,7 +399,7 @@ class _TraceMaker:
         if not dropped.any():
             return trace
         self.inferred.append(
-            f"{count(int(dropped.sum()), 'call')} whose clocks contradict each other: not used to order events"
+            f"{count(int(dropped.sum()), 'call')} with contradictory timestamps, not used to order events"
         )
         both = np.concatenate([sends[dropped], receives[dropped]])
         rows.kind[both], rows.message[both], rows.peer[both] = Kind.INTERNAL, -1, -1

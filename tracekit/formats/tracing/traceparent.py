@@ -145,7 +145,12 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
     columns["kind"] = coded(["internal"], np.zeros(len(table), np.int64))
     trace = assemble(columns, at=path, path=path, run=Run(system=SYSTEM), set_aside=set_aside)
     if not timed and not one_file:
-        return replace(trace, inferred=("no messages: some lines have no time, so senders are unknown",))
+        return replace(
+            trace,
+            inferred=(
+                "no messages are inferred, because some lines have no timestamp and senders cannot be identified",
+            ),
+        )
     time = numbers_of(table["time_ns"].combine_chunks()) if timed else np.arange(len(trace))
     sends, receives = _messages(trace, time)
     linked = _with_messages(trace, sends, receives)

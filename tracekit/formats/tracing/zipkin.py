@@ -138,7 +138,7 @@ def _add(spans: Spans, values: list[Span], lines: Int64) -> None:
 
 FORMAT = Format(
     name=NAME,
-    summary="Zipkin's spans, version 2: what its API answers",
+    summary="Zipkin v2 spans, as returned by its API",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

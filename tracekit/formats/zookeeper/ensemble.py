@@ -40,7 +40,7 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
                 raise TracekitError(
                     "TK235", "two files record the same period of one ZooKeeper server",
                     at=f"{latest[name][2]}, {trace.path}", found=f"{name} in both",
-                    help="leave out one of them, and analyse each ensemble in a command of its own",
+                    help="omit one of them, and analyze each ensemble with a separate command",
                 )  # fmt: skip
             latest[name] = first, last, trace.path
             events[name] += number

@@ -154,7 +154,7 @@ def _time(text: str) -> int | None:
 
 FORMAT = Format(
     name=NAME,
-    summary="server log of ZooKeeper: elections and leaders",
+    summary="ZooKeeper server log: elections and leaders",
     can_read=can_read,
     read=read,
     example=EXAMPLE,

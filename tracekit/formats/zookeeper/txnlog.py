@@ -113,7 +113,7 @@ def _transactions(path: Path, rejects: Rejects) -> pa.Table:
     if rest := data[offsets[count] :].tobytes():
         torn = len(rest) <= FRAME + int.from_bytes(rest[8:FRAME]) <= MAX_RECORD
         why = TORN if torn else "the file is damaged from this record on"
-        rejects.add(count + 1, why, f"{len(rest):,} bytes from byte {offsets[count]}")
+        rejects.add(count + 1, why, f"{len(rest):,} bytes starting at byte {offsets[count]}")
     start, end = offsets[good] + FRAME, offsets[good + 1] - 1
     header = _gather(data, start, HEADER).view(RECORD)[:, 0]
     zxid, time_ms, session, kind = (header[name].astype(np.int64) for name in ("zxid", "time_ms", "session", "type"))
@@ -148,7 +148,7 @@ def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) ->
 
 FORMAT = Format(
     name=NAME,
-    summary="transaction log of ZooKeeper, or a server's data folder",
+    summary="ZooKeeper transaction log, or a server's data folder",
     can_read=can_read,
     read=read,
     example="version-2/log.100000001",

@@ -43,7 +43,7 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
     if compression_of(start) or re.match(TAR, start) or (re.match(ZIP, start) and path.suffix == ".zip"):
         raise not_in_pieces(str(path), "an archive, or compressed data that is still growing", "unpack it")
     if start.startswith(MAGIC) or list(formats) == [NATIVE]:
-        raise not_in_pieces(str(path), "Parquet that is not a native trace")
+        raise not_in_pieces(str(path), "a Parquet file that is not a tracekit trace")
     if b"\n" not in start and b"\r" in start.rstrip():
         raise not_in_pieces(str(path), "lines that end in a carriage return alone", "convert them to line feeds")
     sample = MemoryPath.of_file(path, start)
@@ -51,7 +51,7 @@ def choose_format(path: Path, formats: Sequence[str], start: bytes, *, can_open:
     mapping = mapping_in(format) if format and is_mapping(format) else None
     if is_wrapped(head) and not (mapping and (mapping.unwrap is False or mapping.layout.keep_colours)):
         step = "if a mapping reads the lines as they are, add unwrap = false to it; otherwise remove the wrapper"
-        what = "lines in a wrapper such as Docker's or syslog's, or with colours or no-break spaces"
+        what = "lines in a wrapper such as Docker's or syslog's, or with colors or no-break spaces"
         raise not_in_pieces(str(path), what, step)
     if format and format != INFER:
         if mapping:

@@ -84,7 +84,9 @@ def doubt(
 ) -> Guess:
     """Returns the guess that reading in pieces changes nothing, with a sign that it does."""
     other = Alternative(reading, evidence, READ_WHOLE, reverses=reverses, fields=tuple(fields))
-    return Guess(Assumed.READER, "the log means the same in pieces as it does whole", "assumed", READ_WHOLE, [other])
+    return Guess(
+        Assumed.READER, "reading the log in pieces does not change its meaning", "assumed", READ_WHOLE, [other]
+    )
 
 
 def event_lines(trace: Trace) -> Int64:

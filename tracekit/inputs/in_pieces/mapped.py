@@ -93,7 +93,10 @@ class Mapped(Dialect):
         guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(excerpt.missing)]
         ends, earlier = excerpt.memory.get("ends", {}), np.flatnonzero(lines < excerpt.own.start)
         if ends and any(ends.get(name, time) != time for name, time in _last_times(trace, earlier).items()):
-            evidence = "a call at the end of a piece overlaps the next call of its process by the rounding of its times"
+            evidence = (
+                "a call at the end of a piece overlaps its process's next call, but only within the rounding of "
+                "its times"
+            )
             guesses.append(doubt(evidence, "the two calls follow each other", reverses=(PASS,)))
         made_up = {"op", "time_ns"} if self.has_intervals else {"op"} if OP_NAME in trace else set()
         return Reading(replace(trace, inferred=(*trace.inferred, *guesses)), lines, frozenset(made_up))
@@ -138,7 +141,9 @@ def _of_each_shape(block: Block, lines: Int64, excerpt: Excerpt) -> Int64:
 def _guess_column(name: str, mapping: MappingFile) -> Guess:
     declare = f"in {mapping.title}, write optional = true where `{name}` is used"
     other = Alternative("its name is misspelled", "no line has had it so far", f"in {mapping.title}, correct `{name}`")
-    return Guess(Assumed.READER, f"the column `{name}` comes later", "assumed", declare, [other], **{SO_FAR: True})
+    return Guess(
+        Assumed.READER, f"the column `{name}` appears later in the log", "assumed", declare, [other], **{SO_FAR: True}
+    )
 
 
 def _last_times(trace: Trace, rows: Int64) -> dict[str, int]:

@@ -203,7 +203,7 @@ class LogReader:
         piece = _continued(piece, self._read(self._position, self._pending, _End.LOG if last else _End.NONE))
         self._pending = self._pending[self.consumed - before :]
         if len(self._pending) > MAX_PENDING + len(data):
-            what = f"{len(self._pending) / 1e6:,.0f} MB without a line that is a whole event"
+            what = f"{len(self._pending) / 1e6:,.0f} MB without a line that holds a complete event"
             raise not_in_pieces(self._position.path, what, "write one event on each line")
         return piece
 

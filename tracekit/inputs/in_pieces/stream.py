@@ -123,17 +123,17 @@ class Stream:
         changed = [name for name in {**self.digests, **again} if self.digests.get(name) != again.get(name)]
         for name in ["kind"] if "kind" in changed else changed:
             evidence = f"the lines from {place} on change how earlier lines are read"
-            what = "those lines are other events" if name == "kind" else f"those lines have another `{name}`"
+            what = "those lines are different events" if name == "kind" else f"those lines have a different `{name}`"
             yield doubt(evidence, what, [ANY_FIELD if name in FIELD or name.startswith("tracekit.") else name])
         if _are_interleaved(reading, excerpt):
             yield doubt(f"events from {place} on belong before events of earlier lines", "their order matters")
         for shape in reading.trace.accounts[0].shapes if self.dialect.is_table and not excerpt.is_whole else ():
             line = block.line_at(shape.place)  # The context has no rows of several lines to compare it with.
             if line and not shape.fields and not self.dialect.is_record(block.bytes_of(line)):
-                evidence = f"{block.relocate_text(shape.place)} has a quotation mark without a partner"
-                yield doubt(evidence, "that line is what remains of a row")
+                evidence = f"{block.relocate_text(shape.place)} has an unmatched quotation mark"
+                yield doubt(evidence, "that line is the rest of a row")
         for evidence in excerpt.doubts:
-            yield doubt(evidence, f"it matters that {evidence}")
+            yield doubt(evidence, "that matters")
 
     def _next_context(self, reading: Reading, block: Block, excerpt: Excerpt) -> Int64:
         """Returns the lines of a block that the next one repeats, in ascending order."""

@@ -128,7 +128,7 @@ class Totals:
         subject = _subject(guess)
         if subject not in self.guesses and len(self.guesses) >= MAX_GUESSES:
             other = Alternative("one of them is wrong", "there are too many to list", guess.declare)
-            guess = Guess(Assumed.READER, "further guesses of the reader are right", "assumed", guess.declare, [other])
+            guess = Guess(Assumed.READER, "the reader's remaining guesses are right", "assumed", guess.declare, [other])
             subject = guess.chosen
         first = self.guesses.setdefault(subject, guess)
         if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):  # It has proved to be a 12-hour clock.

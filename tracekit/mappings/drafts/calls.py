@@ -187,15 +187,15 @@ class _Calls:
         if phase or not (times or self.transaction):
             lines += self.event_lines(op, outcome if phase else [*outcome, {"constant": "ok"}], arguments, answers)
             lines += log.time("time_ns", times.get("end"))
-            return Tables("one line a call or an answer", ["[event]", *process, *lines], checkable)
+            return Tables("one line per invocation or response", ["[event]", *process, *lines], checkable)
         if self.words(*ANSWERED) and not answers:
             outcome = [{"constant": "info"}]
-            lines.append("# No column has the answers, so nothing can be judged.")
+            lines.append("# No column holds the responses, so nothing can be checked.")
         elif self.words("write", "add") and not arguments:
             outcome, checkable = [{"constant": "info"}], False
-            lines.append("# No column has what was written, so nothing can be judged.")
+            lines.append("# No column holds the written values, so nothing can be checked.")
         lines += assignment("argument", arguments) + assignment("answer", answers) + assignment("outcome", outcome)
-        return Tables("one line an operation", ["[operation]", *process, *lines, *self.time_lines(times)], checkable)
+        return Tables("one line per operation", ["[operation]", *process, *lines, *self.time_lines(times)], checkable)
 
     def event_lines(
         self, op: str | None, kinds: list[Source], arguments: list[Source], answers: list[Source]
@@ -211,12 +211,16 @@ class _Calls:
         """Writes the lines that say when an operation ran, and to which transaction it belongs."""
         lines = [line for target, path in times.items() for line in self.log.time(target, path)]
         if self.transaction:
-            lines = lines or ["end = { constant = 0 }    # there are no times"]
+            lines = lines or ["end = { constant = 0 }    # the log has no timestamps"]
             lines += self.log.line("transaction", self.transaction)
-            lines += ["", "[run]", 'claims = ["isolation.serializable"]    # the level that your database promises']
+            lines += [
+                "",
+                "[run]",
+                'claims = ["isolation.serializable"]    # the isolation level that your database guarantees',
+            ]
         elif len(times) == 1 and self.words("read"):
-            lines.append("# No column says when calls began. So each process must make one call at a time.")
-            lines.append('# duration = { constant = "100ms" }    # if you know how long a call takes at most')
+            lines.append("# No column says when calls began, so each process must make one call at a time.")
+            lines.append('# duration = { constant = "100ms" }    # the longest that a call can take, if you know it')
         return lines
 
     def name_lines(self) -> list[str]:
@@ -226,7 +230,10 @@ class _Calls:
         values |= {word: word.lower() for word in self.words("inc") if word.lower() in COUNTING}  # Findings quote it.
         values = {word: name for word, name in values.items() if word != name or word in unknown}
         replies = {self.f: self.words(REPLY)} if self.words(REPLY) else None
-        note = '# No model has some of these calls. Say in `values` what each is, such as "read" or "write".'
+        note = (
+            '# Some of these calls are not in any model. In `values`, map each one to an operation such as "read" '
+            'or "write".'
+        )
         line = self.log.line("f", self.f, values=values or None, keep=bool(values) or None, unless=replies)
         return [note, *line] if unknown else line
 

@@ -35,7 +35,7 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
     if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
         return None
     return Alternative(
-        "that is not the name of the lock", "no lock has two different holders, so no grants were compared",
+        "that is not the name of the lock", "no lock ever has a second holder, so no grants were compared",
         'correct `lock.name`; for a single lock, write "lock.name" = { constant = "lock" }', fields=("lock.name",),
     )  # fmt: skip
 

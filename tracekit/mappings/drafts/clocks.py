@@ -188,10 +188,12 @@ class Clocks:
         parties = self.parties
         needs_messages = "vclock" not in self.own or any(map(self.log.named, ("message", "to", "from", "peer")))
         if needs_messages and not parties.rows[RECEIVE]:
-            return "No receives were recognised, so no clock is compared with that of its message. Map `kind`."
+            return "No receives were recognized, so no clock is compared with the sender's clock. Map `kind`."
         if self._lacks_messages(own):
-            return "Some sends or receives have no clock of their own process. Is it in another column, or line?"
+            return "Some sends or receives lack their own process's clock. Is it in another column or on another line?"
         is_blind = any(parties.acts[step.row] == RECEIVE and step.size <= 1 for step in steps)
         if is_blind and not matched and RECEIVE not in parties.peers:
-            return "Some receives learn nothing, and no column says whose message they got. Map `peer` or `message`."
+            return (
+                "Some receives merge nothing into their clock, and no column names the sender. Map `peer` or `message`."
+            )
         return ""

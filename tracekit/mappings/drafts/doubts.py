@@ -61,7 +61,11 @@ def with_doubts(lines: list[str], mapping: MappingFile, log: LogColumns) -> list
         entry = clean(question) if isinstance(question, str) else question if len(question) > 1 else question[0]
         lines.insert(next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}")
     if doubts:
-        lines.insert(table, "# Answer each line `unsure` or `unread`, then delete it. It can make a verdict unknown.")
+        lines.insert(
+            table,
+            "# Answer each `unsure` or `unread` question, then delete its line. Until then, it can make a verdict "
+            "UNKNOWN.",
+        )
     return lines
 
 
@@ -171,7 +175,11 @@ class _Trial:
         who, begun = self.of["process"], self.where("kind", "invoke")
         if begun:
             if len(self.repeated("kind", self.rows, "invoke")) > max(2, len(begun) / 4):
-                yield Doubt("unsure", "process", "Calls of one process overlap. Which column is the client, or `op`?")
+                yield Doubt(
+                    "unsure",
+                    "process",
+                    "Calls from one process overlap. Which column identifies the client, or the operation (`op`)?",
+                )
             return
         named = any(is_named(path, "client") for path in self.sources("process"))
         named |= any(re.search(r"(?i)client \{subject", template.text) for template in self.log.templates)
@@ -220,7 +228,7 @@ class _Trial:
                 if sign < 0 and unit != chosen and unit == self._stated_unit("duration"):
                     others.append(_in_unit(path, unit, "the durations are in that unit"))
                 elif round(scale) == 1000 and not self.overlaps(stamp, scale):
-                    others.append(_in_unit(path, unit, "the calls would still fit between each other"))
+                    others.append(_in_unit(path, unit, "the calls would still not overlap"))
                 elif scale < 1 and crowded and not self.is_anonymous and self.overlaps(stamp, scale * 1000) > 0.25:
                     others.append(_in_unit(path, unit, "the calls of one process overlap"))
                 elif round(1 / scale) == 1000 and sign > 0 and median(took or [0]) >= SLOW_NS:
@@ -264,7 +272,11 @@ class _Trial:
             return
         if len(self.log.table) > self.log.present(MEANING).sum():
             for sort in BOTH:
-                yield Doubt(sort, "transaction", "Some lines have no meaning. Is one a statement, or its error?")
+                yield Doubt(
+                    sort,
+                    "transaction",
+                    "Some lines are not mapped. Is any of them a statement, or a statement's error?",
+                )
         fields = self.spare.get("field", ())
         if not _is_determined(fields, [k for k, field in enumerate(fields) if field], self.of["key"]):
             yield Doubt("unsure", "key", "Statements use several fields of one row. Should the key `join` the `field`?")
@@ -277,14 +289,16 @@ class _Trial:
         writes = [template.text for template in self.log.templates if template.meaning == "write ok"]
         silent = next((text for text in writes if not outcome_of(text.replace(".", " "))), None)
         if silent and any(outcome_of(text.replace(".", " ")) == "ok" for text in writes):
-            yield Doubt("unsure", "outcome", f"Other writes say that they succeeded. Did those like `{silent}`?")
+            yield Doubt(
+                "unsure", "outcome", f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?"
+            )
         effective = {k for pair in self.reads_from for k in pair}
         for path, cells in self.dividers(rows):
             states = {cells[k] for k in rows}
             names = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
             explained = any(_is_determined(cells, rows, self.of[target]) for target in ("f", "key", "process"))
             if len(states) <= STATES and states - {cells[k] for k in effective} and not (names or explained):
-                yield Doubt("unsure", "outcome", f"Does `{path}` say whether a call took effect? Then map it.")
+                yield Doubt("unsure", "outcome", f"Does `{path}` say whether a call took effect? If so, map it.")
 
     def keys(self) -> Iterator[Doubt]:
         """A spare column is part of the key if reads see only writes that have the same value in it."""
@@ -294,14 +308,18 @@ class _Trial:
             several = len({cells[read] for read, _ in self.reads_from}) > 1 or not alike
             divides = several and all(cells[k] for k in rows) and not _is_determined(cells, rows, self.of["key"])
             if divides and sum(alike) >= 0.9 * len(alike) and not _is_determined(cells, rows, self.of["f"]):
-                yield Doubt("unsure", "key", f"Is `{path}` the key, or part of it? Then map it; `join` takes several.")
+                yield Doubt(
+                    "unsure",
+                    "key",
+                    f"Is `{path}` the key, or part of it? If so, map it. Use `join` for several columns.",
+                )
 
     def values(self) -> Iterator[Doubt]:
         """Most reads of a register should return something that was written."""
         target = "answer" if self.mapping.operation else "value"
         odd = {f for f in self.of["f"] if f} - {*CALLS.values(), *TIMELESS, *BOUNDS}
         if odd and self.where("f", "write"):
-            yield Doubt("unsure", "f", f"Is the call `{min(odd)}` a read, a write, or to be ignored?")
+            yield Doubt("unsure", "f", f"Is the call `{min(odd)}` a read, a write, or something to ignore?")
         if not self.where("f", "write") or self.where("f", "cas", "append", *COUNTING, "add"):
             return
         reads = self.succeeded("read")
@@ -309,13 +327,15 @@ class _Trial:
         written = {self.value(k, "argument") for k in self.where("f", "write")} - {None}
         if len(seen - written - {None}) > max(2, len(seen) / 2) or (len(reads) > 3 and not seen & written):
             for sort in BOTH:
-                yield Doubt(sort, target, "Most reads show nothing that was written. Which columns have the values?")
+                yield Doubt(
+                    sort, target, "Most reads return values that were never written. Which columns hold the values?"
+                )
 
     def processes(self) -> Iterator[Doubt]:
         """A single process trivially agrees with itself, and seems inconsistent if it really stands for several."""
         if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
             for sort in BOTH:
-                yield Doubt(sort, "process", "Are all lines about one process? If not, which column says who acts?")
+                yield Doubt(sort, "process", "Are all lines about one process? If not, which column names the process?")
 
     def scopes(self, target: str) -> Iterator[Doubt]:
         """A spare column may say that events concern different objects, or did not happen."""
@@ -327,7 +347,7 @@ class _Trial:
                 who, rows, cells
             )  # another name for the process
             if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
-                question = f"Do lines with another `{path}` mean another thing? Then map it, or select with `only`."
+                question = f"Does `{path}` change what a line means? If so, map it, or select lines with `only`."
                 yield Doubt("unsure", target, question)
 
     def locks(self) -> Iterator[Doubt]:
@@ -338,9 +358,11 @@ class _Trial:
             return
         rows = self.where("name", "lock.grant", "lock.release", "lock.expire")
         if self.repeated("name", rows, "lock.grant") and "lock.lease_ns" not in self.targets:
-            yield Doubt("unsure", "name", "A process gets a lock twice in a row. Does another message release it?")
+            yield Doubt("unsure", "name", "A process acquires a lock twice in a row. Does another message release it?")
         if self.repeated("name", rows, "lock.release") or len(self.where("name", "lock.release")) * 2 > len(rows):
-            yield Doubt("unread", "name", "A process releases a lock that it never got. Does another message grant it?")
+            yield Doubt(
+                "unread", "name", "A process releases a lock that it never acquired. Does another message grant it?"
+            )
 
     def clocks(self) -> Iterator[Doubt]:
         """A process's clock seldom goes back, even in a faulty run. If it often does, it may not be the process's."""
@@ -352,7 +374,11 @@ class _Trial:
                 )
             back = [later < earlier for own in sums.values() for earlier, later in pairwise(own)]
             if sum(back) > max(STATES, len(back) / 10) or (self.is_anonymous and any(back) and self.skips_values):
-                yield Doubt("unsure", target, "The clock of a process often goes back. Are `process` and this right?")
+                yield Doubt(
+                    "unsure",
+                    target,
+                    "A process's clock often goes backward. Are this column and `process` mapped correctly?",
+                )
 
     def containers(self) -> Iterator[Doubt]:
         """Both queues and stacks have push and pop."""
@@ -370,15 +396,17 @@ class _Trial:
         has_messages, subject = bool(self.where("kind", "send", "receive")), self.other_subject()
         if not (has_clocks or has_messages):  # the log may still be joined with one that passes
             if subject or any(map(any_of("@basic_calls").fullmatch, self.words)):
-                yield Doubt("unread", "kind", "No check reads this log, but its words suggest events. Map them.")
+                yield Doubt(
+                    "unread", "kind", "No check can use this log yet, but some of its lines look like events. Map them."
+                )
         elif subject:
             question = f"The log seems to be about {subject}, but only clocks and messages are checked. Map its fields."
             yield Doubt("unread", "kind", question)
         elif not has_clocks and (self.skips_values or self.where("kind", "internal")):
-            question = "Only sends and receives are checked. Are there clocks, or fields of a protocol? Map them."
+            question = "Only sends and receives are checked. If the log has clocks or protocol fields, map them."
             yield Doubt("unread", "kind", question)
         elif "vclock" not in self.targets and (path := self.unused_vector_clock()):
-            yield Doubt("unread", "kind", f"`{path}` looks like a vector clock. Map it to `vclock`, to check it.")
+            yield Doubt("unread", "kind", f"`{path}` looks like a vector clock. Map it to `vclock` to check it.")
 
     def unused_vector_clock(self) -> str | None:
         """Returns a column that has the name of a vector clock and several numbers in a cell, if no line uses it."""

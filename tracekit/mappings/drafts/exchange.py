@@ -114,5 +114,5 @@ class Exchange(Parties):
             ["channels = { duplicates = false }    # no message arrives twice"] if self.claims and not self.ids else []
         )
         if any(isinstance(clock, list) for clock in self.clocks.vectors):
-            return [f"{line}    # in the order of a clock's numbers", *once]
+            return [f"{line}    # in the order of the vector clocks' components", *once]
         return [line, *once] if always else once

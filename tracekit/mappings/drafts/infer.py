@@ -56,7 +56,7 @@ RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
 """Matches the rule that psql draws below its header, and its closing row count."""
 DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
 NO_CHECK = """\
-# No check can use this draft yet: tracekit did not recognise what the log is about.
+# No check can use this draft yet, because tracekit did not recognize what the log is about.
 # Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
 
 
@@ -187,7 +187,7 @@ def _without_damage(data: bytes) -> bytes:
 
 def _no_draft(path: Path, found: str) -> TracekitError:
     return TracekitError(
-        "TK210", "no mapping could be drafted for the log", at=str(path), found=found,
+        "TK210", "cannot draft a mapping for the log", at=str(path), found=found,
         want="rows that say who did what", help="tracekit explain mapping shows how to write one",
         kind=ErrorKind.UNKNOWN_FORMAT,
     )  # fmt: skip
@@ -202,7 +202,7 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
     total = understood + ignored + sum(account.not_understood for account in accounts)
     missed = sorted((shape for account in accounts for shape in account.shapes), key=lambda shape: not shape.fields)
     names = listed([path.name for path in paths])
-    comments = [f"Drafted from {names}: {kind}. Understood: {understood:,} of {count(total, 'line')}, such as"]
+    comments = [f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, such as:"]
     events = [(trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))]
     events.sort(key=lambda event: event[2] is None)
     comments += [
@@ -210,7 +210,7 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
     ]
     if missed:
         comments += [
-            "Not understood, such as",
+            "Lines that were not understood, such as:",
             *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
         ]
     text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
@@ -255,7 +255,7 @@ def _with_layout(files: Sequence[Path], logs: Sequence[bytes], written: list[str
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
     tables, log = tables_of(LogColumns(table, columns, of, file, data[: 1 << 20].decode("utf-8", "replace")))
     if log.ignore and not any(line.startswith("ignore") for line in written):
-        top.append(f"ignore = {inline(log.ignore)}    # these lines change nothing")
+        top.append(f"ignore = {inline(log.ignore)}    # these lines do not affect any check")
     if log.one_recorder:
         top.append("one_recorder = true    # the lines are in the order of their events")
     lines = [*top, "", *written, *tables.lines, *_list_unused(log, tables)]
@@ -278,7 +278,7 @@ def _list_unused(log: LogColumns, tables: Tables) -> list[str]:
     left = [path for path in log.free() if inline(path) not in text and len(log.table.column(path).distinct) > 1]
     seen = {path: ", ".join(shorten(value, 20) for value in log.examples(path, SHOWN)) for path in left[:8]}
     lines = [clean(f"#   {path}: {values}") for path, values in seen.items()]
-    return ["", "# Columns that got no meaning:", *lines] if lines else []
+    return ["", "# Columns that are not mapped:", *lines] if lines else []
 
 
 def _remove_absent(table: Table) -> list[str]:
@@ -305,7 +305,7 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
     cells = [line for line in some if not re.search(RULED, line)]
     for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
         if names := _header(cells[title:]):
-            ruled = [f"ignore = '{RULED}'    # lines around the table", ""] * (len(cells) < len(some))
+            ruled = [f"ignore = '{RULED}'    # the table's borders and footer", ""] * (len(cells) < len(some))
             return [([*ruled, "[csv]", ""], names)]
     layouts = _aligned_layout(cells) + _without_header(cells)
     for pattern in patterns_of(lines):

@@ -45,7 +45,7 @@ FEW = 50
 """A column of words has at most this many distinct values."""
 SAMPLE = 5000
 """How many rows of a log a draft is tried on. Messages and clocks are looked for in four times as many, in all."""
-ONLY_EVENTS = "one line an event"
+ONLY_EVENTS = "one line per event"
 SHOWN, WIDTH = 3, 20
 LIKE_A_PROCESS = re.compile(PROCESS + r"|(\d+ )?\d+\.\d+\.\d+\.\d+(:\d+)?|[\w.-]+:\d{2,5}")
 

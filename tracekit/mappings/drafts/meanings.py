@@ -49,7 +49,7 @@ def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[
     lines = [f"{inline(template.text)} = {inline(template.meaning)}" for template in log.templates]
     if others := unread(sentences, log.templates):
         left = count(int((log.present(column) & ~log.meant(*log.words(MEANING))).sum()), "line")
-        lines.append(f"# No meaning was found in {left}. Give one to any message that matters:")
+        lines.append(f"# No meaning was found for {left}. Assign one to each message that matters:")
         lines += [f'# {clean(inline(text))} = ""' for text in others[:UNREAD]]
     return [f"[templates.{as_key(column)}]", *lines, ""]
 
@@ -111,7 +111,7 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
         mapped += _name(log, kind, raft="raft.term-monotonic" in claims)
     run += [f"claims = {inline(claims)}    # the checks that these fields can decide"] * bool(claims)
     lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
-    what = "one line a message or another event" if kind else ONLY_EVENTS
+    what = "one line per message or other event" if kind else ONLY_EVENTS
     return Tables(what, lines, bool(fields.lines or kind or clocks), partial=not (fields.lines or kind))
 
 
@@ -129,7 +129,7 @@ def _intervals(log: LogColumns) -> Tables | None:
         lines += ["[[event]]", *process, *assignment("kind", [{"constant": "internal", "when": {time: "*"}}])]
         lines += [f'name = {{ constant = "{event}" }}', *log.line("lock.name", name), *mode]
         lines += [*log.time("time_ns", time), ""]
-    return Tables("one line a lock from its grant to its release", lines[:-1])
+    return Tables("one line per lock, from grant to release", lines[:-1])
 
 
 def _plain(log: LogColumns) -> Fields:

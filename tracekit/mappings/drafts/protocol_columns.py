@@ -221,7 +221,7 @@ def leadership(log: LogColumns) -> Fields | None:
     rows = log.table.column(role).among(names)
     if role == MEANING and _alternate(log, rows):  # each message is a change, not a status report
         names["leader"] = "lock.grant"
-    one = '"lock.name" = { constant = "leadership" }    # there are no terms: one process leads at a time'
+    one = '"lock.name" = { constant = "leadership" }    # the log has no terms, so only one process may lead at a time'
     name = log.line("lock.name", log.take(log.covering(rows, "raft.group"))) or [one]
     return Fields(
         log.line("name", role, values=names, default="", absent="", **_without_hearsay(log)) + name,

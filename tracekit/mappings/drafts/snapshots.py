@@ -208,7 +208,7 @@ class _Snapshots:
             log.ignore[MEANING] = ["summary"]
         lost = {*log.text.splitlines()} - {*log.table.texts.take(log.sample).to_pylist()} if "text" in log.paths else ()
         is_partial = len(log.sample) < SAMPLE and any(has_word(line, "@snapshot @channel @total") for line in lost)
-        return Tables("one line a message or a step of a snapshot", [*lines, "", "[run]", *run], partial=is_partial)
+        return Tables("one line per message or snapshot step", [*lines, "", "[run]", *run], partial=is_partial)
 
     def _leaves_out_channels(self) -> bool:
         """Whether some channels have no line for their state, because they are empty or their messages are noted."""
@@ -231,7 +231,7 @@ class _Snapshots:
             return log.lines("peer", peers) + log.lines("message", exchange.sources(exchange.ids, per=exchange.per))
         ids = map(self.name_source, self.naming(self.transfers)[:1])
         sources = [{"constant": "marker", "when": self.marker}, *ids, {"constant": "message"}]
-        note = "# Equal messages on one channel are matched in the order in which they were sent."
+        note = "# Identical messages on one channel are matched in the order in which they were sent."
         return [*log.lines("peer", peers), note, *assignment("message", [s | {"per": "channel"} for s in sources])]
 
     def _fields(self, events: Condition) -> list[str]:
@@ -314,9 +314,11 @@ class _Snapshots:
             questions["name"] = "Is each of these lines the moment at which a state is recorded, or a later report?"
         known, listed = {*self.plain(self.item, self.transfers)}, [name for k in self.lists for name in self.listed(k)]
         if sum(name in known for name in listed) < MOST * len(listed) - all(map(str.isdecimal, listed)):
-            questions["snapshot.item"] = "The channels list messages by other names. Which column has these?"
+            questions["snapshot.item"] = (
+                "The channel states use different names for messages. Which column holds those names?"
+            )
         flow = Counter((peer[k], who[k]) for k in self.transfers if acts[k] == RECEIVE)
         flow -= Counter((who[k], peer[k]) for k in self.transfers if acts[k] == SEND)
         if flow and len(self.log.sample) == len(self.log.table) and not self.id_in(self.transfers):
-            questions["message"] = "More messages arrive than were sent. Does the log begin with the run?"
+            questions["message"] = "More messages arrive than were sent. Does the log cover the start of the run?"
         return [f"unsure.{inline(target)} = {inline(question)}" for target, question in questions.items()]

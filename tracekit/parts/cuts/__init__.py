@@ -9,7 +9,7 @@ from functools import cache
 
 from tracekit.parts.cut import Cut, all_columns
 
-WHOLE = Cut("whole", ("*",), columns=all_columns)
+WHOLE = Cut("in one part", ("*",), columns=all_columns)
 """The last resort of every check: all rows and columns in one part."""
 
 

@@ -35,5 +35,5 @@ CUTS = (
         "by transaction", ("atomic-commit.*",), _rows, FIELDS, _fits, needs_all_sends=True,
         label=by("commit.txn", _shared),
     ),
-    Cut("whole, on transactions and messages", ("atomic-commit.*",), columns=FIELDS),
+    Cut("in one part, using only transactions and messages", ("atomic-commit.*",), columns=FIELDS),
 )  # fmt: skip

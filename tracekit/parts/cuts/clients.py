@@ -123,11 +123,11 @@ CUTS = (
         calls_and_faults, history_columns, _has_keys, agree=AGREED, label=_label_by_key,
     ),
     InTime(
-        "in time", (LINEARIZABLE,), client_rows, history_columns, _has_registers, agree=AGREED,
+        "by time", (LINEARIZABLE,), client_rows, history_columns, _has_registers, agree=AGREED,
         carry=carry_registers, keeps_whole_run=True, count=_count,
     ),
     Cut(
-        "whole, on the clients' events",
+        "in one part, using only the clients' events",
         ("consistency.[!s]*", "consistency.sequential", "session.*", "isolation.*"),
         calls_and_faults, history_columns, _ignores_messages,
     ),

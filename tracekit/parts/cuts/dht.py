@@ -67,6 +67,6 @@ CUTS = (
         "by lookup, with the ring", ("dht.lookup",), columns=FIELDS, fits=_is_timed, needs_all_sends=True,
         label=_label_by_call,
     ),
-    Cut("whole, on the ring", ("dht.ring",), _of_ring, FIELDS, _has_ends, needs_all_sends=True),
-    Cut("whole, on the ring, keys and messages", ("dht.*",), columns=FIELDS),
+    Cut("in one part, using only the ring", ("dht.ring",), _of_ring, FIELDS, _has_ends, needs_all_sends=True),
+    Cut("in one part, using only the ring, keys and messages", ("dht.*",), columns=FIELDS),
 )  # fmt: skip

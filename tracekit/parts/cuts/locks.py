@@ -47,5 +47,7 @@ def _label(piece: Trace, final: bool) -> Labels:
 
 CUTS = (
     ByColumn("by lock", ("lock.*",), _rows, columns("lock.*"), _fits, needs_all_sends=True, label=_label),
-    Cut("whole, on locks and messages", ("lock.*",), columns=columns("lock.*", "op", "f", "key", "value")),
+    Cut(
+        "in one part, using only locks and messages", ("lock.*",), columns=columns("lock.*", "op", "f", "key", "value")
+    ),
 )

@@ -81,8 +81,8 @@ STAMPS = columns("lamport", "vclock", "hlc.*")
 
 CUTS = (
     InTime(
-        "in time, with the last timestamps", tuple(CHECKS), columns=STAMPS, fits=lambda sample: has_ids(sample.trace),
+        "by time, with the last timestamps", tuple(CHECKS), columns=STAMPS, fits=lambda sample: has_ids(sample.trace),
         closes_gaps=False, agree=(Assumed.CONVENTION,), contingent=BY_CONVENTION, carry=_carry, forgets_messages=True,
     ),
-    Cut("whole, on timestamps and messages", tuple(CHECKS), columns=STAMPS, closes_gaps=False),
+    Cut("in one part, using only timestamps and messages", tuple(CHECKS), columns=STAMPS, closes_gaps=False),
 )  # fmt: skip

@@ -55,13 +55,13 @@ CUTS = (
     _of_machines("by index", ("smr.slot-agreement", "smr.state"), label=by("smr.index", _without_index)),
     _of_machines("by request", ("smr.exactly-once",), label=_label_by_request),
     _of_machines("by replica", ("smr.prefix", "smr.exactly-once"), label=by_process),
-    Cut("whole, on the machines' events", ("smr.*",), _steps, SMR, needs_all_sends=True),
+    Cut("in one part, using only the machines' events", ("smr.*",), _steps, SMR, needs_all_sends=True),
     _of_logs("by zxid", ("zab.same-transaction",), label=by("zab.zxid", lambda piece: ~having(piece, "zab.zxid"))),
     _of_logs("by server", ("zab.log-order",), label=by_process),
-    Cut("whole, on Zab's leaders", ("zab.one-leader",), lambda piece: piece.named("zab.lead"), ZAB),
+    Cut("in one part, using only Zab's leaders", ("zab.one-leader",), lambda piece: piece.named("zab.lead"), ZAB),
     # Neighbours in one log are compared with those in another, so no column keeps both together.
     Cut(
-        "whole, on Zab's logs", ("zab.*",), lambda piece: piece.named("zab.log", "zab.snapshot"), ZAB,
+        "in one part, using only Zab's logs", ("zab.*",), lambda piece: piece.named("zab.log", "zab.snapshot"), ZAB,
         needs_all_sends=True,
     ),
 )  # fmt: skip

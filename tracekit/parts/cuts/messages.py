@@ -79,7 +79,7 @@ CONTENTS = columns("*.message_*")
 
 CUTS = (
     InTime(
-        "in time, with the messages in flight", ("channel.*",), _sends_and_receives, CONTENTS,
+        "by time, with the messages in flight", ("channel.*",), _sends_and_receives, CONTENTS,
         lambda sample: has_ids(sample.trace), carry=_carry, forgets_messages=True,
     ),
     # It finds what windows have forgotten, but cannot see that several messages form a cycle.
@@ -88,9 +88,9 @@ CUTS = (
         proves=False, label=lambda piece, final: Labels(labels_of(piece, "message")),
     ),
     Cut(
-        "whole, on the messages", ("channel.*",),
+        "in one part, using only the messages", ("channel.*",),
         lambda piece: _sends_and_receives(piece) | piece.is_kind(Kind.FAULT), CONTENTS,
     ),
-    Cut("whole, on times and messages", ("clock.physical", "timing.synchrony"), columns=CONTENTS),
-    Cut("whole, on times, messages and faults", ("theory.system-model",), columns=columns("fault.*")),
+    Cut("in one part, using only times and messages", ("clock.physical", "timing.synchrony"), columns=CONTENTS),
+    Cut("in one part, using only times, messages and faults", ("theory.system-model",), columns=columns("fault.*")),
 )  # fmt: skip

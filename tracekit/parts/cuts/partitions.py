@@ -31,5 +31,5 @@ CUTS = (
         "by partition", ("partition.*",), of_domain("partition"), FIELDS, _fits, needs_all_sends=True,
         label=by("partition.name", _shared),
     ),
-    Cut("whole, on partitions and messages", ("partition.*",), columns=FIELDS),
+    Cut("in one part, using only partitions and messages", ("partition.*",), columns=FIELDS),
 )  # fmt: skip

@@ -43,5 +43,5 @@ CUTS = (
         "by instance, with the submitted values", ("paxos.validity",),
         label=by("paxos.instance", partial(_for_all_instances, names=(*STEPS, "paxos.submit"))),
     ),
-    Cut("whole, on Paxos and messages", ("paxos.*",), columns=FIELDS),
+    Cut("in one part, using only Paxos and messages", ("paxos.*",), columns=FIELDS),
 )  # fmt: skip

@@ -41,5 +41,5 @@ CUTS = (
         OF_SEQUENCES, "pbft.sequence",
     ),
     _cut("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
-    Cut("whole, on PBFT's events", ("pbft.*",), of_domain("pbft"), FIELDS, needs_all_sends=True),
+    Cut("in one part, using only PBFT's events", ("pbft.*",), of_domain("pbft"), FIELDS, needs_all_sends=True),
 )  # fmt: skip

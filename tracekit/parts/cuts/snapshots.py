@@ -88,8 +88,8 @@ FIELDS = columns("snapshot.*")
 
 CUTS = (
     InTime(
-        "in time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
+        "by time, with the unfinished snapshots", ("snapshot.*",), columns=FIELDS, fits=_fits, carry=_carry,
         forgets_messages=True, needs_all_sends=True,
     ),
-    Cut("whole, on snapshots and messages", ("snapshot.*",), columns=FIELDS),
+    Cut("in one part, using only snapshots and messages", ("snapshot.*",), columns=FIELDS),
 )  # fmt: skip

@@ -29,7 +29,7 @@ CUTS = (
         needs_all_sends=True, label=_label,
     ),
     Cut(
-        "whole, on watches and operations", ("watch.*",), _steps_and_calls,
+        "in one part, using only watches and operations", ("watch.*",), _steps_and_calls,
         columns("watch.*", "op", "f", "key", "value", "history.*"), needs_all_sends=True,
     ),
 )  # fmt: skip

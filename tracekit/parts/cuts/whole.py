@@ -35,16 +35,30 @@ def _without_traffic(piece: Trace) -> Bool:
 
 CUTS = (
     Cut(
-        "whole, on the deliveries", ("broadcast.total-order",), of_domain("broadcast"), columns("broadcast.*"),
+        "in one part, using only the deliveries",
+        ("broadcast.total-order",),
+        of_domain("broadcast"),
+        columns("broadcast.*"),
         needs_all_sends=True,
     ),
-    Cut("whole, on broadcasts and messages", ("broadcast.*",), columns=columns("broadcast.*")),
+    Cut("in one part, using only broadcasts and messages", ("broadcast.*",), columns=columns("broadcast.*")),
     Cut(
-        "whole, on proposals and decisions", ("consensus.*", "theory.flp"), of_domain("consensus"),
-        columns("consensus.*"), needs_all_sends=True,
+        "in one part, using only proposals and decisions",
+        ("consensus.*", "theory.flp"),
+        of_domain("consensus"),
+        columns("consensus.*"),
+        needs_all_sends=True,
     ),
-    Cut("whole, on the orders", ("generals.*",), of_domain("generals"), columns("generals.*"), needs_all_sends=True),
-    Cut("whole, without logical clocks", ("request.*", "theory.cap", "timing.failover")),
-    Cut("whole, on the elections", ("timing.leaders",), _without_traffic, _of_elections, _records_crashes),
-    Cut("whole, on the servers' roles", ("timing.leaders",), columns=_of_elections),
-)  # fmt: skip
+    Cut(
+        "in one part, using only the orders",
+        ("generals.*",),
+        of_domain("generals"),
+        columns("generals.*"),
+        needs_all_sends=True,
+    ),
+    Cut("in one part, without logical clocks", ("request.*", "theory.cap", "timing.failover")),
+    Cut(
+        "in one part, using only the elections", ("timing.leaders",), _without_traffic, _of_elections, _records_crashes
+    ),
+    Cut("in one part, using only the servers' roles", ("timing.leaders",), columns=_of_elections),
+)

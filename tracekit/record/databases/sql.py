@@ -16,7 +16,7 @@ from tracekit.record.databases.levels import MYSQL_DIALECTS, MYSQL_VARIABLES
 from tracekit.record.signals import uninterrupted
 
 SETUP_TIMEOUT = 30.0
-CHECK_URL = "check the URL, the user's rights and --isolation"
+CHECK_URL = "check the URL, the user's privileges and --isolation"
 CONFLICTS = ("40001", "40P01")
 """The SQLSTATEs of a serialization failure and a deadlock. Not all of class 40: 40003 is "completion unknown"."""
 
@@ -31,7 +31,7 @@ def parse(text: str) -> sa.URL:
     except (sa.exc.ArgumentError, ValueError):
         raise TracekitError(
             "TK500",
-            "this is no URL of a known kind of database",
+            "this is not the URL of a known kind of database",
             at="--url",
             help="write postgresql://USER@HOST:PORT/NAME, sqlite:///FILE, or DIALECT+DRIVER://USER@HOST/NAME",
         ) from None
@@ -40,7 +40,8 @@ def parse(text: str) -> sa.URL:
             "TK501",
             "the database's driver is not installed",
             found=describe_error(error),
-            help="pip install '.[record]' has PostgreSQL's; install any other, and name it: mysql+pymysql://...",
+            help="pip install '.[record]' installs PostgreSQL's driver. For another database, install its driver and "
+            "name it in the URL, as in mysql+pymysql://...",
         ) from None
     return url
 
@@ -91,7 +92,7 @@ class Database:
         """Creates the table. Raises TracekitError TK506, also if a table of that name exists."""
         with self._administer("the table for the recording could not be created", CHECK_URL) as connection:
             if sa.inspect(connection).has_table(self.table.name):
-                raise ValueError(f"the table {self.table.name} exists already")
+                raise ValueError(f"the table {self.table.name} already exists")
             self._may_exist = True
             connection.execute(sa.schema.CreateTable(self.table))
 

@@ -46,11 +46,11 @@ def _inject_faults(nemesis: Nemesis) -> None:
 
     wait_for_more("ok", 60)
     old = cluster.leader()
-    nemesis.say(f"{old} leads")
+    nemesis.say(f"{old} is the leader")
     with nemesis.kill(old):
         wait_for_more("ok", 40)
         new = cluster.leader()
-        nemesis.say(f"{new} leads, and clients get answers again")
+        nemesis.say(f"{new} is the leader, and clients get responses again")
         with nemesis.pause(cluster.others(old, new)[0]):
             wait_for_more("info", CLIENTS)
             nemesis.say(f"{new} has no quorum, and clients time out")

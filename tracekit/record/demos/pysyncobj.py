@@ -42,7 +42,7 @@ def _change_leader_after_commit(cluster: SyncObjCluster, say: Callable[[str], No
     say("n1 is elected, and appends entry 2")
     if cluster.step("n1")["raft.commit"] < 2:  # the old release acknowledges an entry one message late
         cluster.fire("n1", "heartbeat")
-    say(f"n1 has commit index {cluster.step('n1')['raft.commit']}; n2 times out before it hears of that")
+    say(f"n1 has commit index {cluster.step('n1')['raft.commit']}; n2 times out before it learns this")
     cluster.fire("n2", "election")
     say(f"n2 is elected; n1 has commit index {cluster.step('n1')['raft.commit']}")
     for _ in range(2):

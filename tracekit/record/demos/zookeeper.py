@@ -20,7 +20,7 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
     with ZooKeeperCluster(3, sync_limit=2 * WAIT_LIMIT_S) as cluster:
         # A local read never waits for the delay, so the delay can be longer than any hiccup of this machine.
         for path, reads, delay in ((stale, "local", WAIT_LIMIT_S), (synced, "sync", 0.3)):
-            say(f"{cluster.leader()} leads; reads {'with' if reads == 'sync' else 'without'} sync")
+            say(f"{cluster.leader()} is the leader; clients read {'with' if reads == 'sync' else 'without'} sync")
             with Stage(SYSTEM, cluster, "register", path, say) as stage:
                 _read_behind_delay(cluster, stage, reads, delay)
     return [

@@ -38,7 +38,7 @@ class EtcdClient(VersionedClient):
             response = self._connection.getresponse()
             body = json.load(response)
         except (HTTPException, ValueError) as error:
-            raise OSError(f"no answer from an etcd gateway ({error})") from None
+            raise OSError(f"no response from an etcd gateway ({error})") from None
         if response.status != 200:
             raise OSError(body.get("message", response.reason))
         self.revision = int(body["header"]["revision"])

@@ -81,7 +81,7 @@ def _cluster_refusal(error: Exception) -> Rejected | None:
 
 def connect(target: Target) -> RedisClient:
     """Connects to the first endpoint that reports being a primary."""
-    reason = "only replicas answer"
+    reason = "only replicas respond"
     for endpoint in dict.fromkeys([target.endpoint, *target.endpoints]):
         client = RedisClient(endpoint, target.timeout)
         try:

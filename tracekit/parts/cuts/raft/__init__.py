@@ -117,7 +117,7 @@ def _records_changes_at_receipts(sample: Execution) -> bool:
 
 CUTS = (
     InTime(
-        "in time, with the ends of the logs", ("raft.*",), _without_calls, _columns, _fits_windows, carry=_carry,
+        "by time, with the ends of the logs", ("raft.*",), _without_calls, _columns, _fits_windows, carry=_carry,
         forgets_messages=True, needs_all_sends=True,
     ),
     ByColumn(
@@ -129,8 +129,8 @@ CUTS = (
         _never_starts_anew, proves=False, label=_label_by_index,
     ),
     Cut(
-        "whole, on the servers' changes", ("raft.configuration-*",), _without_heartbeats,
+        "in one part, using only the servers' changes", ("raft.configuration-*",), _without_heartbeats,
         lambda sample: _columns(sample) - {"message"}, _records_changes_at_receipts,
     ),
-    Cut("whole, on Raft's events", ("raft.*",), _without_calls, _columns, _ignores_vector_clocks),
+    Cut("in one part, using only Raft's events", ("raft.*",), _without_calls, _columns, _ignores_vector_clocks),
 )  # fmt: skip

@@ -95,7 +95,7 @@ class LogEnds:
         lost = handover.latest(voters)
         lost = lost[(raft.voters.used[lost] < 0) & outside[lost]]
         if not handover.window.final and len(lost):  # Later windows would trust the voters that were recorded before.
-            why = f"the voters of {raft.name(lost[0])} are not recorded since {raft.event(lost[0])}"
+            why = f"the voters of {raft.name(lost[0])} have not been recorded since {raft.event(lost[0])}"
             handover.give_up(["*-quorum", "configuration-*"], why)
 
     def _bases(self) -> Int64:
@@ -248,8 +248,8 @@ class LogEnds:
         )
         if handover.is_cut and self.raft.appliers == 1 and again:  # The rule then compares applied entries only.
             handover.retract(["state-machine-safety"])
-            why = "only one server records what it applies, and it applies entries again"
-            handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be cut in time")
+            why = "only one server records what it applies, and it applies some entries more than once"
+            handover.give_up(["state-machine-safety"], f"{why}, so the run cannot be split into time windows")
 
     def doubt_after_conflicts(self) -> None:
         """Logs that agree at their ends agree before, which lets windows forget. A conflict ends that."""
