@@ -139,7 +139,7 @@ def test_a_mistake_points_at_its_column() -> None:
 def test_what_was_set_aside_or_not_recorded_decides_nothing() -> None:
     bad_row = SetAside("row 9", "the row has no known kind", "x")
     bad_field = SetAside("row 9", "raft.role is no text", "x", "raft.role")
-    other_field = SetAside("row 9", "a Lamport timestamp is negative or 2^63 and above", "x", "lamport")
+    other_field = SetAside("row 9", "a Lamport timestamp is negative or at least 2^63", "x", "lamport")
     started = {"n1": {"start": True, "end": False}}
     never, inevitable = Options(never=(TWO,)), Options(inevitable=(TWO,))
     for told, options, aside, coverage, verdict in (

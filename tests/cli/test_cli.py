@@ -195,7 +195,7 @@ class TestMistakes:
     def test_a_file_that_is_no_text(self, tracekit: Run, traces: Path) -> None:
         (traces / "blob").write_bytes(bytes(range(128, 256)) * 4)
         done = tracekit("analyze", "blob")
-        assert done.stderr.splitlines()[1].endswith("blob, line 1:  no text, but binary data")
+        assert done.stderr.splitlines()[1].endswith("blob, line 1:  binary data")
 
     def test_unknown_command(self, tracekit: Run) -> None:
         done = tracekit("analyse")

@@ -23,9 +23,9 @@ BASE: dict[str, Any] = {
     "kind": ["send", "internal", "receive", "internal", "internal"],
     "message": [1, None, 1, None, None],
 }
-ENTRY = "a vector clock has an entry that is negative, absent or 2^63 and above"
-LAMPORT = "a Lamport timestamp is negative or 2^63 and above"
-NO_TIME = "time_ns is further from 0 than 146 years (2^62 ns)"
+ENTRY = "a vector clock has an entry that is negative, missing or at least 2^63"
+LAMPORT = "a Lamport timestamp is negative or at least 2^63"
+NO_TIME = "time_ns is more than 146 years (2^62 ns) from 0"
 
 
 def vectors(*wrong: list[int | None], kind: pa.DataType | None = None) -> pa.Array:
@@ -54,13 +54,13 @@ SET_ASIDE: dict[str, tuple[dict[str, Any], dict[str, int], list[str]]] = {
     "negative lamport": ({"lamport": [1, -1, 2, LEAST, 1]}, {LAMPORT: 2}, ["row 1", "row 3"]),
     "uint64 lamport": ({"lamport": pa.array([1, 2**63, 2, 2**64 - 1, 1], pa.uint64())}, {LAMPORT: 2},
                        ["row 1", "row 3"]),
-    "no seq": ({"seq": [0, None, 0, -1, 3]}, {"the row has no place (seq) at its process": 2}, ["row 1", "row 3"]),
+    "no seq": ({"seq": [0, None, 0, -1, 3]}, {"the row has no sequence number (seq)": 2}, ["row 1", "row 3"]),
     "uint64 seq": ({"seq": pa.array([0, 1, 0, 2**63, 3], pa.uint64())},
-                   {"the row has no place (seq) at its process": 1}, ["row 3"]),
+                   {"the row has no sequence number (seq)": 1}, ["row 3"]),
     "extreme times": ({"time_ns": [5, LEAST, 6, MOST, 7]}, {NO_TIME: 2}, ["row 1", "row 3"]),
     "uint64 times": ({"time_ns": pa.array([5, 2**64 - 1, 6, 2**63, 7], pa.uint64())}, {"time_ns is 2^63 or above": 2},
                      ["row 1", "row 3"]),
-    "no process": ({"process": ["a", None, "b", "", "c"]}, {"the row names no process": 2}, ["row 1", "row 3"]),
+    "no process": ({"process": ["a", None, "b", "", "c"]}, {"the row has no process": 2}, ["row 1", "row 3"]),
     "kinds": ({"kind": ["send", "INSIDE", "receive", None, "x"]}, {UNKNOWN_KIND: 3},
               ["row 1", "row 3", "row 4"]),
 }  # fmt: skip

@@ -47,7 +47,7 @@ def test_many_runs_that_hold(tmp_path: Path) -> None:
     code, output = run("raft", "--nodes", "3", "--seed", "5", "--operations", "20", "--runs", "3", "-o", str(path))
     assert code == 0
     assert "3 of 3 runs" in output
-    assert "every one holds" in output
+    assert "all of them hold" in output
     assert read_parquet(path).run.seed == 7, "the last one is written"
 
 

@@ -149,7 +149,7 @@ def test_a_check_beyond_the_cap_is_unknown_at_once():
 def test_rows_do_not_wait_for_a_silent_log_for_ever(value, time, verdict):
     silent = Script([call("c3", "write", 0, 10), *[b""] * 6, call("c3", "read", value, time) + END])
     result, screen = follow({"busy": Script([*in_rounds(300, 60), END]), "silent": silent}, horizon=5, room=400_000)
-    assert "too many events wait for silent" in screen.notes[0]
+    assert "too many events are waiting for silent" in screen.notes[0]
     assert result.verdict is verdict and not screen.violations
     assert result.cuts[0].largest < 0.7 * result.trace.events
 

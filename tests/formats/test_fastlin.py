@@ -51,9 +51,9 @@ def test_operations_become_events(tmp_path: Path) -> None:
     assert [Kind(code).label for code in trace.kind] == ["invoke", "ok"] * 3
     assert trace.processes == ("op2", "op3", "op4")
     assert [(aside.place, aside.reason) for aside in trace.set_aside.first] == [
-        ("history.log:6", "not a line of method, value, start and end"),
+        ("history.log:6", "the line does not have a method, a value, a start and an end"),
         ("history.log:7", "the operation does not end after its start"),
-        ("history.log:8", "a method that is not known"),
+        ("history.log:8", "unknown method"),
     ]
 
 

@@ -117,11 +117,11 @@ def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
     assert len(trace) == 5
     assert {aside.place: aside.reason for aside in trace.set_aside.first} == {
         "history.edn:6": "the operation is not closed, or its brackets do not match",
-        "history.edn:7": "the operation's type is none of invoke, ok, fail, info",
-        "history.edn:8": "the operation names no process",
+        "history.edn:7": "the operation's type is not invoke, ok, fail or info",
+        "history.edn:8": "the operation has no process",
         "history.edn:9": "not an operation (a map)",
         "history.edn:10": "a key without a value",
-        "history.edn:11": "a key stands twice",
+        "history.edn:11": "duplicate key",
         "history.edn:12": "a value that is not EDN",
     }
     assert trace.set_aside.count == 7
@@ -129,7 +129,7 @@ def test_unusable_maps_are_set_aside_with_their_line(tmp_path: Path) -> None:
 
 def test_a_list_that_is_cut_off_is_told(tmp_path: Path) -> None:
     trace = read(tmp_path, b"[" + LINES)
-    assert trace.set_aside.counts == {"the list of operations is not closed: its end may be missing": 1}
+    assert trace.set_aside.counts == {"the list of operations is not closed, so its end may be missing": 1}
 
 
 INDEPENDENT = """{:process 0 :type :invoke :f :read :value [5 nil]}
@@ -190,7 +190,7 @@ def test_numbers_and_texts_as_keys_are_not_confused(tmp_path: Path) -> None:
 def test_named_clients_are_clients_and_that_is_said(tmp_path: Path) -> None:
     trace = read(tmp_path, '{"type":"invoke","process":"c1","f":"read"}\n{"type":"info","process":"chaos","f":"kill"}')
     assert [e for e, _, _ in events(trace)] == ["c1:0", "nemesis:0"]
-    assert trace.inferred[0] == "clients: also processes with names (they call operations)"
+    assert trace.inferred[0] == "named processes are clients too (they invoke operations)"
 
 
 def test_unknown_keys_are_kept(tmp_path: Path) -> None:

@@ -190,7 +190,7 @@ class TestText:
         path.write_bytes(b"a line\n" * 20)
         assert text.take(np.array([9])).to_pylist() == ["a li"]
         path.write_bytes(b"a line\n")
-        with pytest.raises(TracekitError, match="changed while it was read"):
+        with pytest.raises(TracekitError, match="changed while it was being read"):
             text.take(np.array([5]))
 
     def test_huge_contents_are_refused(self, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -71,7 +71,7 @@ def test_what_is_written_is_recognised_and_read_back(name: str, tmp_path: Path) 
         gzip.compress(dbcop_bincode(SKEW), mtime=0),
         dbcop_json(SKEW).replace(b'"variable": 1, "version": 3', b'"version": 3, "variable": 1'),
     ],
-    ids=[*FILES, "members in another order"],
+    ids=[*FILES, "members in a different order"],
 )
 def test_other_ways_to_write_the_same(data: bytes, tmp_path: Path) -> None:
     assert sessions_of(read(tmp_path, data)) == SKEW

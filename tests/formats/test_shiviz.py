@@ -65,7 +65,7 @@ def test_stated_facts_are_found(entry: dict[str, Any]) -> None:
     assert len(trace) == entry["events"] and len(trace.processes) == entry["processes"]
     assert len(causal_edges(clocks)) == entry["message_edges"]
     assert trace.set_aside.count == 0
-    assert "clocks: a process's first event has 1" in trace.inferred
+    assert "vector clocks start at 1" in trace.inferred
 
 
 def test_all_recorded_logs_are_read() -> None:
@@ -152,7 +152,7 @@ def test_clocks_in_every_writing(tmp_path: Path) -> None:
 def test_events_stand_in_the_order_of_their_own_clocks(tmp_path: Path) -> None:
     trace = read(tmp_path, 'c\na {"a":2}\nb\na {"a":1}\na\na {"a":0}\n')
     assert [trace.event(row) for row in range(3)] == ["a:2", "a:1", "a:0"]
-    assert "clocks: a process's first event has 0" in trace.inferred
+    assert "vector clocks start at 0" in trace.inferred
 
 
 def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
@@ -161,7 +161,7 @@ def test_bad_clocks_are_set_aside_with_their_line(tmp_path: Path) -> None:
     trace = read(tmp_path, header + 'good\na {"a":1}\n' + "".join(f"e\na {clock}\n" for clock in bad))
     assert len(trace) == 1
     assert trace.set_aside.counts == {
-        "the clock is not a JSON object of whole numbers": 6, "the clock does not name its own host": 1
+        "the clock is not a JSON object of integers": 6, "the clock does not name its own host": 1
     }  # fmt: skip
     assert [a.text for a in trace.set_aside.first] == [*bad[1:], bad[0]]
     assert trace.set_aside.first[-1].place == "some.log:5"

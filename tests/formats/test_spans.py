@@ -103,7 +103,7 @@ def test_clocks_that_contradict_each_other_order_nothing(tmp_path: Path) -> None
     ]  # fmt: skip
     trace = trace_of(tmp_path, calls)
     assert analyze(trace, check="channel.delivery").verdict is Verdict.HOLDS
-    assert "1 call whose clocks contradict each other: not used to order events" in trace.inferred
+    assert "1 call with contradictory timestamps, not used to order events" in trace.inferred
 
 
 def test_both_halves_of_a_call_may_share_an_id(tmp_path: Path) -> None:
@@ -114,7 +114,7 @@ def test_both_halves_of_a_call_may_share_an_id(tmp_path: Path) -> None:
 
 def test_what_is_exported_twice_counts_once(tmp_path: Path) -> None:
     trace = trace_of(tmp_path, [*CALL, CALL[2]])
-    assert len(trace) == 8 and "1 span recorded again, counted once" in trace.inferred
+    assert len(trace) == 8 and "1 span recorded more than once, counted once" in trace.inferred
 
 
 def written(folder: Path, text: str | bytes) -> Any:

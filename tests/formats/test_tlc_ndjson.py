@@ -62,7 +62,7 @@ def test_bad_lines_are_set_aside(tmp_path: Path) -> None:
     assert [(aside.place, aside.reason) for aside in trace.set_aside.first] == [
         ("trace.ndjson:5", "not JSON"), ("trace.ndjson:6", "not an object"),
         ("trace.ndjson:7", "an event, a node or a packet is missing"),
-        ("trace.ndjson:8", "the vector clock is no object of whole numbers"),
+        ("trace.ndjson:8", "the vector clock is not an object of integers"),
         ("trace.ndjson:9", "the clock does not name its own node"),
     ]  # fmt: skip
 

@@ -133,7 +133,7 @@ def test_a_step_without_end_spends_the_budget_and_no_more(tmp_path: Path, body: 
     text = f"class M:\n init = 0\n def step(self, state, f, argument, answer):\n  {body}"
     found = judge(calls(("a", "go", 3, 4), ("a", "go", 5, 6)), written(tmp_path, text), budget_s=0.2)
     assert found.verdict is Verdict.UNKNOWN and found.seconds < 5
-    assert "0.2 s budget spent in go(3) answered 4 of the model, in the state 0" in found.reasons[0]
+    assert "0.2 s budget ran out in go(3) answered 4 of the model, in the state 0" in found.reasons[0]
     assert "1 operation is open" in found.reasons[0] and "1 event before it has an order" in found.reasons[0]
 
 

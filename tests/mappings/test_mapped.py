@@ -133,7 +133,7 @@ def test_csv(tmp_path: Path) -> None:
         {"kind": "ok", "event": "b:0", "time_ns": 2_500_000_000}, {"kind": "ok", "event": "a:1", "value": 4},
     ]  # fmt: skip
     assert [(aside.place, aside.reason, aside.field) for aside in trace.set_aside.first] == [
-        ("node.jsonl:5", "the row has not as many cells as there are columns", None),
+        ("node.jsonl:5", "wrong number of columns", None),
         ("node.jsonl:6", "not a time", "time_ns"),
     ]
 
@@ -145,7 +145,7 @@ def test_text_lines(tmp_path: Path) -> None:
         {"kind": "send", "event": "a:0", "peer": "b", "index": 0}, {"kind": "receive", "event": "b:0", "index": 1}
     ]  # fmt: skip
     assert trace.set_aside.counts == {"other output": 1, UNKNOWN_KIND: 1}
-    assert trace.inferred == ("index: the order of the lines",)
+    assert trace.inferred == ("events are in the order of their lines",)
 
 
 def test_lines_to_ignore_spoil_nothing(tmp_path: Path) -> None:
@@ -172,7 +172,7 @@ def test_one_recorder_orders_lines_that_have_times(tmp_path: Path) -> None:
     assert "index" not in read(tmp_path, row + row, mapping)
     trace = read(tmp_path, row + row, "one_recorder = true\n" + mapping)
     assert [event["index"] for event in fields(trace)] == [0, 1]
-    assert trace.inferred == ("index: the order of the lines (the mapping says: one recorder)",)
+    assert trace.inferred == ("events are in the order of their lines (the mapping sets one_recorder)",)
 
 
 def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
@@ -181,7 +181,7 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
     assert (trace.run.model, trace.run.n, len(trace)) == ("kv", 3, 2)
     assert sorted((aside.place, aside.reason, aside.text) for aside in trace.set_aside.first) == [
         ("node.jsonl:2", "not JSON", '{"node":"a"'), ("node.jsonl:3", "not a JSON object", "[1]"),
-        ("node.jsonl:4", "the row names no process", '{"what":"send"}'),
+        ("node.jsonl:4", "the row has no process", '{"what":"send"}'),
         ("node.jsonl:5", UNKNOWN_KIND, '{"node":"c","what":"sleeps"}'),
         ("node.jsonl:6", "not of type int64", "x"),
     ]  # fmt: skip
@@ -190,7 +190,7 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
 def test_values_without_translation_are_set_aside(tmp_path: Path) -> None:
     trace = read(tmp_path, ROW + ROW.replace('"b"', '"c"'), BASE + 'peer = { column = "to", values = { b = "B" } }\n')
     assert [event.get("peer") for event in fields(trace)] == ["B", None]
-    assert trace.set_aside.counts == {"no translation of a value of peer": 1}
+    assert trace.set_aside.counts == {"a value of peer": 1}
 
 
 def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
@@ -377,7 +377,7 @@ def test_what_is_carried_from_an_earlier_line(tmp_path: Path) -> None:
         2,
     ]  # 1 or 2 at the fifth: nobody knows
     assert [event.get("key") for event in events] == ["x", None, "x", "y", "y", "y", "y"]
-    assert "raft.term: carried from an earlier line in 2 rows" in trace.inferred
+    assert "raft.termis carried over from an earlier line in 2 rows" in trace.inferred
 
 
 @pytest.mark.parametrize("way", [
@@ -496,4 +496,4 @@ def test_joining_drops_the_index_together_with_its_assumption(tmp_path: Path) ->
     mapping = '[event]\nprocess = "node"\nkind = { constant = "internal" }\n'
     joined = join([read(tmp_path, json.dumps({"node": node}), mapping) for node in "ab"])
     assert "index" not in joined
-    assert joined.inferred == ("each log counts its own events (index), which orders nothing between them",)
+    assert joined.inferred == ("each log numbers its own events, so `index` does not order events across logs",)

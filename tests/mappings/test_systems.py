@@ -333,7 +333,7 @@ def test_a_journal_supplies_the_times(tmp_path: Path) -> None:
 
 
 def test_a_log_without_elections_says_so(tmp_path: Path) -> None:
-    with pytest.raises(TracekitError, match="no line of this patroni log says who leads"):
+    with pytest.raises(TracekitError, match="no line of this patroni log names a leader"):
         analyzed(tmp_path, lines(PATRONI, "1 Lock owner: a; I am b"))
 
 

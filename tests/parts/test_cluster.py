@@ -220,7 +220,7 @@ def test_logs_in_object_storage_are_found_by_a_glob(s3, monkeypatch, capsys):
 
 def test_a_missing_object_is_an_error(s3, capsys):
     code, _, errors = analyze(capsys, "s3://bucket/nothing.parquet")
-    assert code == 2 and "there is no such file" in errors and "s3://bucket/nothing.parquet" in errors
+    assert code == 2 and "the file does not exist" in errors and "s3://bucket/nothing.parquet" in errors
 
 
 @pytest.mark.parametrize("in_parts", [False, True])

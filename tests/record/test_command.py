@@ -93,10 +93,10 @@ def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> Non
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ("etcd", "no servers are named"),
-        ("etcd --start 3 --endpoints a:1", "exclude each other"),
+        ("etcd", "no servers were given"),
+        ("etcd --start 3 --endpoints a:1", "cannot be combined"),
         ("etcd --endpoints a:1 --faults kill", "only servers that it has started"),
-        ("etcd --start 3 --faults crash", "there is no fault crash"),
+        ("etcd --start 3 --faults crash", "unknown fault crash"),
         ("etcd --start 1 --faults delay", "at least two servers"),
         ("etcd --start 3 -o h.edn", "written as Parquet"),
         ("etcd --start 3 -o nowhere/h.parquet", "TK109"),

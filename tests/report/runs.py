@@ -149,7 +149,7 @@ def figure8() -> tuple[Result, Execution]:
             required=True,
             examined={"operations": 1042},
             seconds=60.0,
-            reasons=("from 4.21 s, 38 operations on k7 overlap and 34 never got an answer; 60 s budget spent",),
+            reasons=("from 4.21 s, 38 operations on k7 overlap and 34 never got an answer; 60 s budget ran out",),
             tried=("--check consistency.linearizable --budget 10m",),
             method="windowed search",
         ),

@@ -102,7 +102,7 @@ def test_a_monitor_must_be_given_again() -> None:
     assert tracekit.analyze(excerpt.trace, monitors=no_master).verdict is Verdict.VIOLATED
     without = tracekit.analyze(excerpt.trace)
     assert without.verdict is Verdict.UNKNOWN and "--monitor FILE.py" in without[excerpt.violation.check].tried
-    with pytest.raises(TracekitError, match="cannot be made anonymous"):
+    with pytest.raises(TracekitError, match="cannot be anonymized"):
         tracekit.shrink(shop(), monitors=no_master, anonymize=True)
 
 

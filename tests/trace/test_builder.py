@@ -43,7 +43,7 @@ def test_the_place_and_the_value_are_named(name: str, values: list[Any], at: int
     with pytest.raises(TracekitError) as caught:
         built(values, name)
     error = caught.value
-    assert (error.code, error.summary) == ("TK104", f"column {name} cannot hold a value")
+    assert (error.code, error.summary) == ("TK104", f"column {name} cannot hold this value")
     assert (error.at, error.found) == (f"the test, event {at}", found)
     assert error.want
     assert error.help

@@ -131,7 +131,7 @@ class TestSetAside:
         columns = {"process": ["a", None, "a", ""], "kind": ["send", "send", "sent", "send"], "line": [10, 11, 12, 13]}
         trace = read_parquet(write(tmp_path / "t", columns))
         assert len(trace) == 1
-        assert trace.set_aside.counts == {"the row names no process": 2, UNKNOWN_KIND: 1}
+        assert trace.set_aside.counts == {"the row has no process": 2, UNKNOWN_KIND: 1}
         assert {s.place.rpartition(":")[2] for s in trace.set_aside.first} == {"11", "12", "13"}
 
     def test_clock_values_that_no_clock_has(self, tmp_path: Path) -> None:

@@ -185,7 +185,7 @@ def test_a_late_start_leaves_the_initial_value_open() -> None:
 @pytest.mark.parametrize(
     ("entry", "verdict"),
     [
-        (SetAside("x:3", "the row names no process"), Verdict.UNKNOWN),
+        (SetAside("x:3", "the row has no process"), Verdict.UNKNOWN),
         (SetAside("x:3", "a value is no integer", field="value"), Verdict.UNKNOWN),
         (SetAside("x:3", "a Lamport timestamp is negative", field="lamport"), Verdict.HOLDS),
         (SetAside("x:3", "not an integer", field="raft.term"), Verdict.HOLDS),

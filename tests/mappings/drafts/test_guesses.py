@@ -59,7 +59,7 @@ def test_printed_structures_say_nothing(printed: str) -> None:
 def test_locks_that_nobody_shares_are_no_pass() -> None:
     turns = [(1, "acquired"), (2, "acquired"), (1, "released"), (2, "released")]
     command = f"analyze {drafted('log', [f'{iso(k)} [w{n}] {did} lock {30 + n}' for k, (n, did) in enumerate(turns)])}"
-    assert "no lock has two different holders" in (output := run(command)) and "exit 3" in output
+    assert "no lock ever has a second holder" in (output := run(command)) and "exit 3" in output
     text = re.sub(r'(?m)^"lock.name".*', '"lock.name" = { constant = "lock" }', Path("log.toml").read_text())
     Path("log.toml").write_text(text)
     assert "exit 1" in run(command)
