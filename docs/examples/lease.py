@@ -1,4 +1,4 @@
-"""A model of one's own: a lease. Whoever asks gets the lease, or is told who has it; a lease may end by itself."""
+"""A custom model of a lease, which has at most one holder and may expire at any time."""
 
 from tracekit.history.models import Refused
 
@@ -10,9 +10,9 @@ class Lease:
     observers = ("holder",)
 
     def step(self, state, f, argument, answer):
-        if f == "take":  # the argument is the client's name; the answer, the holder's
+        if f == "take":  # takes the client's name, and returns the holder's
             after = argument if state is None else state
-            possible = {after, argument}  # the old lease may just have ended: then it is the caller's
+            possible = {after, argument}  # the old lease may just have expired
             return [holder for holder in possible if holder == answer] or Refused(f"{state} held it")
         if f == "give":
             return None if state == argument else Refused(f"{state} held it, not {argument}")

@@ -12,6 +12,8 @@ PAGES = {path.relative_to(ROOT).as_posix(): path.read_text("utf-8") for path in 
 OWN_TEST = {
     "docs/development/adding-a-check.md": "tests/docs/test_adding_a_check.py",
     "docs/development/testing.md": "tests/docs/test_testing_page.py",
+    "docs/guides/spans.md": "tests/record/test_otlp.py",
+    "docs/learn/case-studies/README.md": "tests/record/test_demos.py",
 }
 
 

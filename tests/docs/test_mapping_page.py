@@ -1,4 +1,4 @@
-"""The examples on the page of mappings: log, mapping, and the events that they make."""
+"""The mapping reference has every option, and its examples and the worked examples make the events that they show."""
 
 from __future__ import annotations
 
@@ -7,29 +7,31 @@ from pathlib import Path
 
 import pytest
 
+from tests.manual import ROOT
 from tracekit.formats.times import UNITS
-from tracekit.mappings.mapped import read_mapped
+from tracekit.inputs.reading import read_trace
 from tracekit.mappings.mapping import OPERATION, OPTIONS, TOP, parse_mapping
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 
-PAGE = (Path(__file__).parents[2] / "docs/reference/mapping.md").read_text("utf-8")
-EXAMPLES = re.findall(r"```(?:json|text|csv)\n(.*?)```\n```toml\n(.*?)```\n```events\n(.*?)```", PAGE, re.DOTALL)
+PAGE = (ROOT / "docs/reference/mapping.md").read_text("utf-8")
+TEXT = PAGE + (ROOT / "tests/inputs/worked_examples.md").read_text("utf-8")
+EXAMPLES = re.findall(r"```(?:json|text|csv)\n([^`]*)```\n(?:```toml\n([^`]*)```\n)?```events\n([^`]*)```", TEXT)
 
 
-@pytest.mark.parametrize(("log", "mapping", "events"), EXAMPLES)
+@pytest.mark.parametrize(("log", "mapping", "events"), EXAMPLES, ids=range(len(EXAMPLES)))
 def test_an_example_makes_its_events(tmp_path: Path, log: str, mapping: str, events: str) -> None:
     (tmp_path / "some.log").write_text(log)
     (tmp_path / "some.toml").write_text(mapping)
-    (trace,) = read_mapped(tmp_path / "some.log", tmp_path / "some.toml")
+    trace = read_trace(tmp_path / "some.log", str(tmp_path / "some.toml") if mapping else None)
     found = [f"{trace.event(r)} {describe(trace.fields(r), Kind(trace.kind[r]).label)}" for r in range(len(trace))]
     assert found == events.splitlines()
 
 
 def test_every_option_is_on_the_page() -> None:
-    assert len(EXAMPLES) == PAGE.count("```events") == 9
+    assert len(EXAMPLES) == TEXT.count("```events") == 13
     for name in {*TOP, *OPTIONS, *OPERATION, *UNITS} - {"run", "text", "event"}:
-        assert f"`{name}`" in PAGE or f"[{name}]" in PAGE, name
+        assert f"`{name}`" in PAGE or re.search(rf"\[{name}[].]", PAGE), name
 
 
 def test_ways_to_leave_lines_out() -> None:

@@ -27,6 +27,15 @@ SKEW: list[Session] = [
     [(True, [("w", 1, 1), ("w", 2, 2)]), (True, [("r", 2, 2), ("w", 1, 3)])],
     [(True, [("r", 1, 1), ("w", 2, 4)])],
 ]
+SKEW_AS_TEXT = {
+    "plume": b"r(1,0,0,0)\nw(2,1,0,0)\nr(2,0,1,1)\nw(1,1,1,1)\n",
+    "awdit": b"w 1 0\nw 2 0\n-----\nr 1 0\nw 2 1\n=====\nr 2 0\nw 1 1\n",
+    "dbcop-text": b"// dashes end a session\n[x==? y:=1] [y:=2]!\n---\n[y==? x:=1]\n",
+    "dbcop-json": b"""[
+[{"events": [{"Read": {"variable": 1, "version": null}}, {"Write": {"variable": 2, "version": 1}}], "committed": true}],
+[{"events": [{"Read": {"variable": 2, "version": null}}, {"Write": {"variable": 1, "version": 2}}], "committed": true}]]
+""",
+}
 
 
 def sessions_of(trace: Trace) -> list[Session]:
@@ -136,12 +145,11 @@ def test_damaged_files_are_survived(name: str, tmp_path: Path, data: st.DataObje
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_write_skews_of_the_page(name: str, tmp_path: Path) -> None:
-    page = (Path(__file__).parents[2] / "docs/reference/formats/transaction-histories.md").read_text()
+def test_a_write_skew_in_each_format(name: str, tmp_path: Path) -> None:
     if name in ("cobra", "dbcop-bincode"):
         trace = read_trace(write(name, SKEW, tmp_path / "history"))
     else:
-        trace = read(tmp_path, page.partition(f"```{name}\n")[2].partition("```")[0].encode())
+        trace = read(tmp_path, SKEW_AS_TEXT[name])
     (required,) = analyze(trace).required
     assert (required.check, required.violations[0].anomaly) == ("isolation.serializable", "G2-item")
     assert analyze(trace, expect="strong-session-snapshot").exit_code == 0

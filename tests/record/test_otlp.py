@@ -21,6 +21,7 @@ from google.protobuf import json_format
 from google.rpc.status_pb2 import Status
 
 from tests.formats.spans import events, otlp, span, trace_of
+from tests.manual import commands, shell, shows
 from tracekit.analysis import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
@@ -62,6 +63,29 @@ def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
         assert fact in said
     assert analyze(read_trace(output, str(MAPPING))).verdict is Verdict.VIOLATED
     assert MAPPING.read_text() in (ROOT / "docs/guides/spans.md").read_text("utf-8")
+
+
+def test_the_commands_of_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    record, shop, *analyses = commands((ROOT / "docs/guides/spans.md").read_text("utf-8"))
+    (tmp_path / "docs").symlink_to(ROOT / "docs")
+    for name in [name for name in os.environ if name.startswith("OTEL_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
+    monkeypatch.setenv("no_proxy", "*")
+    command = [sys.executable, "-m", *record.line.split(), "--port", "0"]
+    with subprocess.Popen(
+        command, cwd=tmp_path, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ) as recorder:
+        try:
+            line = next(line for line in recorder.stdout if "ENDPOINT=" in line)
+            done = shell(f"OTEL_EXPORTER_OTLP_TIMEOUT=120 {line.split()[0]} {shop.line}", tmp_path)
+        finally:
+            recorder.send_signal(signal.SIGINT)
+        said = recorder.stdout.read()
+    assert (done.returncode, recorder.returncode, len(analyses)) == (0, 0, 2), done.stderr + said
+    for analysis in analyses:
+        done = shell(analysis.line, tmp_path)
+        assert analysis.accepts(done.returncode) and shows(analysis.shown, done.stdout), done.stderr + done.stdout
 
 
 def test_the_shop_is_correct_without_its_cache(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

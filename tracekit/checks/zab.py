@@ -1,7 +1,8 @@
 """Zab: an epoch has one leader, a zxid names one transaction, and all servers replay the same history.
 
 Junqueira, Reed & Serafini 2011, "Zab: High-performance broadcast for primary-backup systems". A log on disk does not
-say what was committed, so these rules are those that also hold for proposals (docs/decisions/0033).
+say what was committed, so these rules are those that also hold for proposals. Raft's rules would raise
+false alarms: a zxid restarts in every epoch, and a server that receives a snapshot keeps its abandoned proposals.
 """
 
 from __future__ import annotations

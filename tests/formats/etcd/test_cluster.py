@@ -13,7 +13,6 @@ import pytest
 
 from benchmarks.etcd import Record, entry, frames, state
 from tests.formats.etcd.files import DOCS, EXAMPLE, FAULTS, joined, violated, written
-from tests.manual import shell
 from tracekit.analysis import analyze
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -23,20 +22,11 @@ from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 
 PAGE = (DOCS / "reference/formats/etcd.md").read_text("utf-8")
-SHOWN = dict(re.findall(r"```console\n\$ (.*?)\n(.*?)```", PAGE, re.DOTALL))
 
 
 @pytest.fixture
 def copy(tmp_path: Path) -> Path:
     return shutil.copytree(EXAMPLE, tmp_path / "run")
-
-
-@pytest.mark.parametrize("command", SHOWN)
-def test_the_commands_of_the_page(command: str, copy: Path) -> None:
-    done = shell(command, copy)
-    assert done.returncode == ("HOLDS" not in SHOWN[command]), done.stderr
-    for part in SHOWN[command].split("..."):
-        assert " ".join(part.split()) in " ".join(done.stdout.split())
 
 
 def test_the_history_of_the_page(tmp_path: Path) -> None:

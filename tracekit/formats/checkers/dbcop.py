@@ -1,4 +1,9 @@
-"""dbcop's histories (Biswas & Enea 2019): the text and JSON of current versions, and the bincode of the paper's."""
+"""dbcop's histories (Biswas & Enea 2019): the text and JSON of current versions, and the bincode of the paper's.
+
+In bincode, numbers are 8 bytes and little-endian, flags are one byte, and lists and strings start with their length. A
+file has five numbers, a description, two dates and a list of sessions. A session is a list of transactions, each a list
+of events and the flag "committed". An event is the flag "writes", a key, a value and the flag "succeeded".
+"""
 
 from __future__ import annotations
 

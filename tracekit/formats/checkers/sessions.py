@@ -1,6 +1,7 @@
 """What the formats of isolation checkers share: sessions of transactions on registers, without times.
 
 Damaged input is an error here and is never skipped, because it may have separated two transactions or two sessions.
+Transactions get no invocations, because the order of the lines would then be mistaken for real time.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
 """Interleaves a member's server log with its write-ahead log, which has no times.
 
 Raft logs a step when it takes it, and writes the result to disk afterwards. So a step precedes every record that shows
-its result or a later state. Within that limit, it is placed as late as possible: see docs/decisions/0032-etcd-files.md.
+its result or a later state. Within that limit, it is placed as late as possible. Each file keeps its own order, so a
+contradiction within a file survives. No time and no AppendEntries is invented.
+
+The two files must become one process, or no rule could relate a leader to its entries.
 """
 
 from __future__ import annotations
