@@ -25,9 +25,9 @@ def main() -> int:
     parser.add_argument("--seeds", type=int, default=300)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--operations", type=int, default=300)
-    parser.add_argument("--network", choices=NETWORKS, help="default: one after the other")
-    parser.add_argument("--nodes", type=int, help="default: several sizes")
-    parser.add_argument("--jobs", type=int, default=1, help="processes")
+    parser.add_argument("--network", choices=NETWORKS, help="the network model (default: each in turn)")
+    parser.add_argument("--nodes", type=int, help="the number of nodes (default: several sizes)")
+    parser.add_argument("--jobs", type=int, default=1, help="the number of parallel processes")
     arguments = parser.parse_args()
     names = sorted(protocols()) if arguments.protocol == "all" else [arguments.protocol]
     return max(_sweep(name, arguments) for name in names)

@@ -134,7 +134,7 @@ class TestHostileTexts:
 
     def test_the_page_gives_a_command_as_the_words_of_the_trace(self, log: Path) -> None:
         page = render_report(analyze(log), Execution(read_trace(log)))
-        assert page.count("<code>curl") == page.count("the trace says it was made by <code>curl") == 1
+        assert page.count("<code>curl") == page.count("the trace says it was recorded by <code>curl") == 1
 
 
 class TestOutputs:

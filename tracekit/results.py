@@ -409,7 +409,7 @@ class Result:
     notes: tuple[str, ...] = field(default=(), kw_only=True)
     """What was left out beside the run's files: skipped files, and settings whose paths match nothing."""
     cuts: tuple[Cutting, ...] = field(default=(), kw_only=True)
-    """How the run was cut into parts. It is empty if the run was analysed whole."""
+    """How the run was cut into parts. It is empty if the run was analyzed whole."""
 
     @property
     def required(self) -> tuple[CheckResult, ...]:

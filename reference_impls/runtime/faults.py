@@ -4,6 +4,9 @@ A fault is data that says how it is drawn at random, how it starts and how it en
 the faults of a run: either kinds by name, which then occur at random from the seed, or individual faults from a file.
 
 Clients that are not at risk stay connected to every node, so a partitioned node still gets requests.
+
+The number of faults does not grow with the length of a run; the pauses between them do. A restarted Raft server applies
+its log from the start, which would dominate a long run with many restarts.
 """
 
 from __future__ import annotations
@@ -361,17 +364,17 @@ FAULTS: Mapping[str, Fault] = {
     "duplication": _message_fault("duplication", 0.05),
     "reordering": _message_fault("reordering", 0.05),
     "partition": _partition(
-        "partition", "the nodes fall apart into two groups that do not hear each other", (200, 700)
+        "partition", "the network splits the nodes into two groups that cannot reach each other", (200, 700)
     ),
     "one-way-partition": _partition(
-        "one-way-partition", "one group of nodes is not heard by the other, but hears it", (200, 600)
+        "one-way-partition", "messages between two groups of nodes get through in only one direction", (200, 600)
     ),
     "crash": Fault(
-        "nodes crash, a minority at a time, and restart with what they had made stable",
+        "nodes crash, a minority at a time, and restart with their persisted state",
         ("process",), lambda n: [Step(n.victim())], _crash, lambda n, s: n.restart(s.process), (200, 800), (50, 600),
     ),
     "clock-drift": Fault(
-        "clocks run up to 10 % too fast or slow, and up to 200 ms apart",
+        "clocks run up to 10% fast or slow, and are offset by up to 200 ms",
         ("process", "rate", "time"), _draw_drifts, _clock("clock-drift"),
         simulated=True,
     ),
@@ -381,14 +384,14 @@ FAULTS: Mapping[str, Fault] = {
         (300, 900), delays=True,
     ),
     "flapping-partition": Fault(
-        "two groups of nodes lose and find each other again, many times a second",
+        "a partition forms and heals many times per second",
         ("groups",), _partition("flapping-partition", "", (0, 0)).draw, _flap, lambda n, s: n.heal(),
         (300, 900), (300, 900),
     ),
-    "send-omission": _omission_fault("send-omission", "a node loses 40 % of what it sends, for a while"),
-    "receive-omission": _omission_fault("receive-omission", "a node loses 40 % of what is sent to it, for a while"),
+    "send-omission": _omission_fault("send-omission", "a node temporarily drops 40% of its outgoing messages"),
+    "receive-omission": _omission_fault("receive-omission", "a node temporarily drops 40% of its incoming messages"),
     "pause": Fault(
-        "a node stands still for 50 to 400 ms, and then goes on as if nothing had been",
+        "a node pauses for 50 to 400 ms, then resumes",
         ("process", "time"), lambda n: [Step(n.victim(), time_ns=n.duration(50, 400))], _pause,
         pause=(200, 800), delays=True,
     ),
@@ -398,7 +401,7 @@ FAULTS: Mapping[str, Fault] = {
         _clock("clock-step"), pause=(200, 800), simulated=True,
     ),
     "disk-loss": Fault(
-        "nodes crash, a minority at a time, and restart without what they had made stable",
+        "nodes crash, a minority at a time, and restart without their persisted state",
         ("process",), lambda n: [Step(n.victim())], lambda n, s: _crash(n, s, keep=False),
         lambda n, s: n.restart(s.process), (300, 900), (50, 600),
     ),

@@ -1,7 +1,7 @@
 """Network models, which decide how long a message takes and whether it arrives at all.
 
 There are three timing models. A synchronous network has a known bound on delay, and an asynchronous one has none. In a
-partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a bound holds after an unknown global stabilisation time,
+partially synchronous one (Dwork, Lynch & Stockmeyer 1988), a bound holds after an unknown global stabilization time,
 GST.
 """
 

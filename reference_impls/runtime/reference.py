@@ -113,10 +113,10 @@ def _refuse_impossible(transport: str, schedule: Schedule) -> None:
         if name not in possible:
             raise TracekitError(
                 "TK408",
-                f"the fault {name} can only be simulated: {FAULTS[name].meaning}",
+                f"the fault {name} can only be simulated ({FAULTS[name].meaning})",
                 at=f"--transport {transport}",
                 want=", ".join(possible),
-                help="name other faults with --faults, or leave it to the simulator: --transport sim",
+                help="choose other faults with --faults, or use --transport sim",
             )
 
 

@@ -93,7 +93,7 @@ class Schedule:
                 if name and name not in names:
                     raise TracekitError(
                         "TK406",
-                        f"the schedule of faults names {name}, which takes no part",
+                        f"the fault schedule names {name}, which is not part of the run",
                         at="--faults",
                         want=", ".join(names),
                     )
@@ -135,15 +135,15 @@ def from_file(path: Path) -> tuple[Scripted, ...]:
     try:
         content = tomllib.loads(path.read_text(encoding="utf-8"))
     except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
-        raise TracekitError("TK406", "the schedule of faults cannot be read", at=str(path), found=str(error)) from None
+        raise TracekitError("TK406", "cannot read the fault schedule", at=str(path), found=str(error)) from None
     entries = content.get("fault")
     if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries) or len(content) > 1:
         raise TracekitError(
             "TK406",
-            "this is no schedule of faults",
+            "this file is not a fault schedule",
             at=str(path),
             found=f"keys {', '.join(content) or '(none)'}",
-            want='tables [[fault]] with at = "300ms", fault = "crash", process = "n1", for = "1s"',
+            want='[[fault]] tables with keys such as at = "300ms", fault = "crash", process = "n1", for = "1s"',
         )
     script = [_parse_entry(entry, f"{path}, fault {number}") for number, entry in enumerate(entries, 1)]
     return tuple(sorted(script, key=lambda entry: entry.at_ns))
@@ -153,7 +153,7 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     name = str(entry.get("fault") or "")
     if not name:
         raise TracekitError(
-            "TK406", "an entry of the schedule does not say which fault it is", at=at,
+            "TK406", "an entry in the schedule does not name its fault", at=at,
             found=f"keys {', '.join(sorted(entry)) or '(none)'}", want=f"fault = NAME, one of {', '.join(FAULTS)}",
         )  # fmt: skip
     if name not in FAULTS:
@@ -163,10 +163,10 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
     if unknown or missing:
         raise TracekitError(
             "TK406",
-            f"the fault {name} does not take these keys" if unknown else f"the fault {name} needs more",
+            f"the fault {name} does not take these keys" if unknown else f"the fault {name} needs more keys",
             at=at,
             found=", ".join(sorted(unknown)) or f"no {', '.join(sorted(missing))}",
-            want=", ".join(["at", *needs]) + ", and for",
+            want=", ".join(["at", *needs]) + ", and optionally for",
         )
     step = Step(
         process=_text(entry.get("process", ""), "process", at),
@@ -183,7 +183,7 @@ def _unknown(name: str, at: str) -> TracekitError:
     near = nearest(name, FAULTS)
     return TracekitError(
         "TK403",
-        f"no fault is named {name}",
+        f"unknown fault {name}",
         at=at,
         want=", ".join(FAULTS),
         near=near,
@@ -191,19 +191,19 @@ def _unknown(name: str, at: str) -> TracekitError:
 
 
 def _invalid(key: str, value: object, want: str, at: str) -> TracekitError:
-    return TracekitError("TK406", f"{key} has no meaning", at=at, found=repr(value)[:80], want=want)
+    return TracekitError("TK406", f"invalid value for {key}", at=at, found=repr(value)[:80], want=want)
 
 
 def _text(value: object, key: str, at: str) -> str:
     if not isinstance(value, str):
-        raise _invalid(key, value, 'the name of a process, "n1"', at)
+        raise _invalid(key, value, 'the name of a process, such as "n1"', at)
     return value
 
 
 def _groups(value: object, at: str) -> tuple[tuple[str, ...], ...]:
     groups: list[Any] = value if isinstance(value, list) else [None]
     if not all(isinstance(group, list) and all(isinstance(name, str) for name in group) for group in groups):
-        raise _invalid("groups", value, 'lists of names of processes, [["n1"], ["n2", "n3"]]', at)
+        raise _invalid("groups", value, 'lists of process names, such as [["n1"], ["n2", "n3"]]', at)
     return tuple(tuple(group) for group in groups)
 
 
@@ -211,7 +211,7 @@ def _rate(value: object, at: str) -> float | None:
     if value is None:
         return None
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 100:
-        raise _invalid("rate", value, "a share of messages, 0.1, or the rate of a clock, 1.05", at)
+        raise _invalid("rate", value, "a fraction of messages, such as 0.1, or a clock rate, such as 1.05", at)
     return float(value)
 
 
@@ -222,4 +222,4 @@ def _time(value: object, key: str, at: str) -> int:
     try:
         return int(float(number) * UNITS[text[len(number) :].strip()])
     except (KeyError, ValueError, OverflowError):
-        raise _invalid(key, value, 'a time with its unit, "300ms"', at) from None
+        raise _invalid(key, value, 'a duration with a unit, such as "300ms"', at) from None

@@ -34,10 +34,10 @@ def validate(design: Design, simulation: Simulation) -> None:
     if simulation.clients < 1 or simulation.operations < 0:
         raise TracekitError(
             "TK405",
-            "this is no workload",
+            "invalid workload",
             at="--clients, --operations",
             found=f"{simulation.clients} clients, {simulation.operations} operations",
-            want="1 client or more, 0 operations or more",
+            want="1 at least 1 client, and 0 or more operations",
         )
     for name, value in simulation.settings.items():
         _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
@@ -50,9 +50,9 @@ def _require_known(code: str, what: str, name: str, known: Collection[str], at: 
     near = nearest(name, known)
     raise TracekitError(
         code,
-        f"no {what} is named {name or '(nothing)'}",
+        f"unknown {what}: {name or '(nothing)'}",
         at=at,
-        want=", ".join(known) or "none: there are none",
+        want=", ".join(known) or "no value, because there are none to choose from",
         near=near,
     )
 

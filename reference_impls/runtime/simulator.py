@@ -158,7 +158,7 @@ class Simulator:
         self._perform(host, "receive", effects, envelope)
 
     def _expire(self, host: Host, name: str) -> None:
-        """Handles a timer's heap entry. The timer may have been moved or cancelled in the meantime."""
+        """Handles a timer's heap entry. The timer may have been moved or canceled in the meantime."""
         if host.pending.get(name) != self.now:
             return
         del host.pending[name]

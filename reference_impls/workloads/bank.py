@@ -27,7 +27,7 @@ SNAPSHOTS = 4
 
 
 class Transfer(NamedTuple):
-    """Money in flight. `item` identifies the transfer, and `color` is set if the protocol colours messages."""
+    """Money in flight. `item` identifies the transfer, and `color` is set if the protocol colors messages."""
 
     item: str
     amount: int

@@ -49,7 +49,7 @@ def commitments() -> Iterator[Sample]:
         exchange("n1", "n2", 5, "decision", decision="commit"),
     )
     for anomaly, rule, about, rows in (
-        ("different-decisions", "agreement", "n1 commits; n2 has waited too long and aborts.",
+        ("different-decisions", "agreement", "n1 commits, but n2 times out and aborts.",
          [*voted, commit, site("n2", "decide", decision="abort", reason="it has waited too long")]),
         ("decision-reversed", "irrevocable", "n1 commits, crashes, and aborts.",
          [*voted, commit, crash, restart, abort]),
@@ -58,9 +58,9 @@ def commitments() -> Iterator[Sample]:
         ("committed-despite-no", "validity", "n1 commits although n2 has voted no.",
          [begin, *exchange("n1", "n2", 1, "vote_request", vote="no"), *exchange("n2", "n1", 2, "vote", {"vote": "no"}),
           commit]),
-        ("committed-without-vote", "validity", "n1 commits without any vote of n2.",
+        ("committed-without-vote", "validity", "n1 commits without a vote from n2.",
          [*earlier([*voted, commit, *taken]), begin, *exchange("n1", "n2", 1, "vote_request"), commit]),
-        ("committed-before-vote", "validity", "n1 commits before it has the vote of n2, which is yes.",
+        ("committed-before-vote", "validity", "n1 commits before n2's yes vote arrives.",
          [begin, commit, *exchange("n1", "n2", 1, "vote_request", vote="yes"), *exchange("n2", "n1", 2, "vote")]),
         ("aborted-without-reason", "commit-when-possible", "Both vote yes, nothing fails, and n1 aborts.",
          [*voted, abort]),

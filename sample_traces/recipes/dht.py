@@ -30,11 +30,11 @@ def hash_tables() -> Iterator[Sample]:
     for anomaly, check, about, text in (
         ("nearer-node-skipped", "lookup", "n1 finds node 40 for position 20, which belongs to node 25.",
          f"{ring}, n1 lookup call=7 position=20, n1 found call=7 position=20 owner=40, {two}"),
-        ("absent-node-found", "lookup", "n1 finds node 25 for position 20, which has left.",
+        ("absent-node-found", "lookup", "n1 finds node 25 for position 20, although node 25 has left.",
          f"{ring}, {gone}, n1 lookup call=7 position=20, n1 found call=7 position=20 owner=25, n2 lookup call=8"),
         ("node-skipped", "ring", "Node 10 still has node 40 as its successor, though node 25 has joined between them.",
          f"{late}, {two}, {three}, {two}, {late}"),
-        ("successor-gone", "ring", "Node 10 still has node 25 as its successor, which has left.",
+        ("successor-gone", "ring", "Node 10 still has node 25 as its successor, although node 25 has left.",
          f"{ring}, {gone}, {three}, {one}"),
         ("too-few-copies", "replication", "n3 drops its copy of k7, and nobody makes another one.",
          f"{ring}, {copies}, n1 put key=k7 replicas=2, n3 drop key=k7, {ring}"),
@@ -49,7 +49,7 @@ def hash_tables() -> Iterator[Sample]:
 
 HASH_TABLES = (
     simulated(
-        "dht", "Three hosts of a hash table, with one node each on 64 positions; one fails, and everything holds.",
+        "dht", "Three hosts share a ring of 64 positions, and one of them fails; everything holds.",
         "", "", Simulation(3, 23, "sync", ("crash",), operations=8, clients=1,
                            settings={"replicas": "2", "virtual": "1", "bits": "6"}), "dht",
     ),

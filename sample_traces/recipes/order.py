@@ -27,7 +27,7 @@ def clocks() -> Iterator[Sample]:
          {"last": {"lamport": 2}}),
         ("lamport-receive-not-after-send", "b did not merge the sender's clock.", lamport, "receive-not-after-send",
          {"receive": {"lamport": 2}, "last": {"lamport": 3}}),
-        ("vector-missing-merge", "b knows less of a than the message brought.", vector, "missing-merge",
+        ("vector-missing-merge", "b's clock has seen less of a than the message had.", vector, "missing-merge",
          {"receive": {"vclock": [1, 1]}, "last": {"vclock": [1, 2]}}),
         ("vector-own-component-jumped", "b counts an event that it did not record.", vector, "own-component-jumped",
          {"last": {"vclock": [2, 5]}}),
@@ -35,20 +35,20 @@ def clocks() -> Iterator[Sample]:
         yield Sample(name, about, check, anomaly, partial(trace, ping(**changed)))
     whole = {"coverage": {process: {"start": True, "end": True} for process in "ab"}}
     for name, about, check, anomaly, rows, run in (
-        ("lamport-missing-increment", "Two events of b have the same timestamp; its others show that events tick.",
+        ("lamport-missing-increment", "Two events of b have the same timestamp, but its others tick.",
          lamport, "missing-increment", [*ping(), *later_events(5, 6, 7, 7)], whole),
-        ("lamport-restart-reset", "b's clock begins anew when b restarts.", lamport, "restart-reset-clock",
+        ("lamport-restart-reset", "b's clock is reset when b restarts.", lamport, "restart-reset-clock",
          [*ping(), {"process": "b", "kind": "crash"}, {"process": "b", "kind": "restart", "lamport": 1}], {}),
-        ("vector-restart-reset", "b's clock begins anew when b restarts.", vector, "restart-reset-clock",
+        ("vector-restart-reset", "b's clock is reset when b restarts.", vector, "restart-reset-clock",
          [*ping(), {"process": "b", "kind": "crash"}, {"process": "b", "kind": "restart", "vclock": [0, 1]}], {}),
-        ("vector-knowledge-from-the-future", "b knows more of a than the message can have brought.", vector,
+        ("vector-knowledge-from-the-future", "b's clock has seen more of a than the message had.", vector,
          "knowledge-from-the-future", ping(receive={"vclock": [5, 1]}, last={"vclock": [5, 2]}), whole),
-        ("vector-unknown-process", "b knows an event of c, which has none.", vector, "unknown-process",
+        ("vector-unknown-process", "b's clock counts an event of c, which has none.", vector, "unknown-process",
          ping(last={"vclock": [2, 2, 1]}), {"processes": ("a", "b", "c"), **whole}),
-        ("vector-duplicate-event", "Two different rows are event 1 of b.", vector, "duplicate-event",
+        ("vector-duplicate-event", "Two different rows both claim to be event 1 of b.", vector, "duplicate-event",
          [{**row, "seq": seq} for row, seq in zip([*ping(), {**ping()[-1], "name": "timeout"}], (0, 1, 0, 1, 1),
                                                   strict=True)], {}),
-        ("vector-missing-event", "Event 1 of b is missing, though b is declared recorded from start to end.", vector,
+        ("vector-missing-event", "Event 1 of b is missing, although b's log is declared complete.", vector,
          "missing-event", [{**row, "seq": seq} for row, seq in zip(ping(last={"vclock": [2, 3]}), (0, 1, 0, 2),
                                                                   strict=True)], whole),
     ):  # fmt: skip
@@ -61,7 +61,7 @@ def hybrid_clocks() -> Iterator[Sample]:
     stamps = ((1000, 0), (1000, 1), (990, 0), (991, 0))
     rows = [{**row, "hlc.physical_ns": at, "hlc.logical": c} for row, (at, c) in zip(plain, stamps, strict=True)]
     yield Sample(
-        "hybrid-receive-not-after-send", "b did not merge the hybrid clock that a's message brought.", "clock.hybrid",
+        "hybrid-receive-not-after-send", "b did not merge the hybrid clock in a's message.", "clock.hybrid",
         "receive-not-after-send", partial(trace, rows),
     )  # fmt: skip
 
@@ -81,14 +81,14 @@ def channels() -> Iterator[Sample]:
     for anomaly, about, rows, run in (
         ("received-but-never-sent", "b receives a message that nobody sent.", [named[0], named[2]], whole),
         ("wrong-receiver", "A message for b arrives at c.", [send, {**receive, "process": "c"}], {}),
-        ("wrong-sender", "b takes a's message for one of c.", [send, {**receive, "peer": "c"}], {}),
+        ("wrong-sender", "b attributes a's message to c.", [send, {**receive, "peer": "c"}], {}),
         ("received-before-sent", "Two messages are each received before they were sent.", [
             {"process": "a", "kind": "receive", "message": 2}, {"process": "a", "kind": "send", "message": 1},
             {"process": "b", "kind": "receive", "message": 1}, {"process": "b", "kind": "send", "message": 2}], {}),
         ("contents-changed", "A message says term 3 when sent and term 4 when received.",
          [{**send, "raft.message_term": 3}, {**receive, "raft.message_term": 4}], {"claims": ("channel.delivery",)}),
-        ("delivered-twice", "A message arrives twice; reliable was declared.", [send, receive, receive], reliable),
-        ("never-delivered", "A message never arrives on a channel declared reliable, though the run came to rest.",
+        ("delivered-twice", "A message arrives twice on a reliable channel.", [send, receive, receive], reliable),
+        ("never-delivered", "A message never arrives on a channel declared reliable, although the run ended idle.",
          named, {**whole, **reliable, "quiescent": True}),
     ):  # fmt: skip
         yield Sample(f"channel-{anomaly}", about, "channel.delivery", anomaly, partial(trace, rows, **run))
@@ -102,10 +102,10 @@ def declared_bounds() -> Iterator[Sample]:
     for name, about, check, anomaly, rows, run in (
         ("channel-overtaken", "Message 8 overtakes message 7 on a channel declared FIFO.", "channel.fifo", "overtaken",
          [send, {**send, "message": 8}, {**receive, "message": 8}, receive], {"channels": {"fifo": True}}),
-        ("clock-skew-beyond-bound", "b's clock shows 7 ms less than a's at the send; at most 5 ms are declared.",
+        ("clock-skew-beyond-bound", "b's clock is at least 7 ms behind a's, but the declared skew is 5 ms.",
          "clock.physical", "skew-beyond-bound",
          [{**send, "time_ns": 20_000_000}, {**receive, "time_ns": 13_000_000}], {"bounds": {"skew_ns": 5_000_000}}),
-        ("timing-late-message", "A message takes 30 ms; at most 20 ms are declared, and clocks that differ by 1 ms.",
+        ("timing-late-message", "A message takes 30 ms, but the declared bound is 20 ms, with 1 ms of clock skew.",
          "timing.synchrony", "late-message", late, {"bounds": {"delay_ns": 20_000_000, "skew_ns": 1_000_000}}),
     ):  # fmt: skip
         yield Sample(name, about, check, anomaly, partial(trace, rows, **run))

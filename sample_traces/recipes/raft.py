@@ -12,88 +12,133 @@ from .sample import Row, Sample, simulated, trace
 
 SIMULATED_RAFT = (
     simulated(
-        "raft-healthy", "Three nodes, two clients, ten operations under faults; everything holds.", "", "",
+        "raft-healthy",
+        "Three nodes, two clients, ten operations under faults; everything holds.",
+        "",
+        "",
         Simulation(nodes=3, seed=1, operations=10, clients=2),
     ),
     simulated(
-        "raft-figure8", "A leader commits an entry of an older term by counting copies (Figure 8 of the Raft paper).",
-        "raft.commit-current-term", "older-term-committed-by-counting",
+        "raft-figure8",
+        "A leader commits an entry of an older term by counting replicas (Figure 8 of the Raft paper).",
+        "raft.commit-current-term",
+        "older-term-committed-by-counting",
         Simulation(nodes=3, seed=10, mutant="commit-older-term", operations=6, clients=1),
     ),
     simulated(
-        "raft-lost-entry", "Figure 8 of the Raft paper to its end: a client's acknowledged write is lost.",
-        "raft.leader-completeness", "committed-entry-missing",
+        "raft-lost-entry",
+        "Figure 8 of the Raft paper plays out in full, and a client's acknowledged write is lost.",
+        "raft.leader-completeness",
+        "committed-entry-missing",
         Simulation(
-            nodes=5, seed=2915, mutant="commit-older-term", faults=("sample_traces/raft-lost-entry.toml",),
-            operations=2, clients=1, settings={"membership": "none"},
-        ),
-    ),
-    simulated(
-        "raft-kept-entry", "The same partitions as in raft-lost-entry, without the bug; everything holds.", "", "",
-        Simulation(
-            nodes=5, seed=2915, faults=("sample_traces/raft-lost-entry.toml",), operations=2, clients=1,
+            nodes=5,
+            seed=2915,
+            mutant="commit-older-term",
+            faults=("sample_traces/raft-lost-entry.toml",),
+            operations=2,
+            clients=1,
             settings={"membership": "none"},
         ),
     ),
     simulated(
-        "raft-vote-twice", "A node votes twice in one term.", "raft.one-vote-per-term", "two-votes-in-term",
-        Simulation(nodes=3, seed=8, mutant="vote-twice", operations=6, clients=1),
-    ),
-    simulated(
-        "raft-two-leaders", "A node votes twice, and a term gets two leaders.", "raft.election-safety",
-        "two-leaders-in-term",
+        "raft-kept-entry",
+        "The same partitions as in raft-lost-entry, without the bug; everything holds.",
+        "",
+        "",
         Simulation(
-            nodes=3, seed=3794, mutant="vote-twice", operations=5, clients=1, settings={"membership": "none"}
+            nodes=5,
+            seed=2915,
+            faults=("sample_traces/raft-lost-entry.toml",),
+            operations=2,
+            clients=1,
+            settings={"membership": "none"},
         ),
     ),
     simulated(
-        "raft-forget-vote", "A node forgets its vote when it restarts, and votes again.", "raft.one-vote-per-term",
-        "two-votes-in-term", Simulation(nodes=3, seed=78, mutant="forget-vote", operations=10, clients=2),
+        "raft-vote-twice",
+        "A node votes twice in one term.",
+        "raft.one-vote-per-term",
+        "two-votes-in-term",
+        Simulation(nodes=3, seed=8, mutant="vote-twice", operations=6, clients=1),
     ),
     simulated(
-        "raft-vote-without-log-check", "A node votes for a candidate whose log lacks entries that it has.",
-        "raft.vote-up-to-date", "vote-for-stale-candidate",
+        "raft-two-leaders",
+        "A node votes twice, and a term gets two leaders.",
+        "raft.election-safety",
+        "two-leaders-in-term",
+        Simulation(nodes=3, seed=3794, mutant="vote-twice", operations=5, clients=1, settings={"membership": "none"}),
+    ),
+    simulated(
+        "raft-forget-vote",
+        "A node forgets its vote when it restarts, and votes again.",
+        "raft.one-vote-per-term",
+        "two-votes-in-term",
+        Simulation(nodes=3, seed=78, mutant="forget-vote", operations=10, clients=2),
+    ),
+    simulated(
+        "raft-vote-without-log-check",
+        "A node votes for a candidate whose log is behind its own.",
+        "raft.vote-up-to-date",
+        "vote-for-stale-candidate",
         Simulation(nodes=3, seed=29, mutant="vote-without-log-check", operations=6, clients=1),
     ),
     simulated(
-        "raft-commit-without-quorum", "A leader commits an entry that only it has.", "raft.commit-quorum",
+        "raft-commit-without-quorum",
+        "A leader commits an entry that only it has.",
+        "raft.commit-quorum",
         "committed-without-quorum",
         Simulation(nodes=3, seed=0, mutant="commit-without-quorum", operations=6, clients=1),
     ),
     simulated(
-        "raft-truncate-committed", "An old AppendEntries removes committed entries.", "raft.commit-stability",
-        "committed-entry-lost", Simulation(nodes=3, seed=2, mutant="truncate-committed", operations=6, clients=1),
+        "raft-truncate-committed",
+        "An old AppendEntries removes committed entries.",
+        "raft.commit-stability",
+        "committed-entry-lost",
+        Simulation(nodes=3, seed=2, mutant="truncate-committed", operations=6, clients=1),
     ),
     simulated(
-        "raft-stale-reads", "Nodes answer reads from what they have; a client reads a value that was overwritten.",
-        "consistency.linearizable", "stale-read",
+        "raft-stale-reads",
+        "Nodes serve reads from their local state, and a client reads a stale value.",
+        "consistency.linearizable",
+        "stale-read",
         Simulation(nodes=3, seed=3, mutant="stale-reads", operations=40, clients=2),
     ),
     simulated(
-        "raft-joint-one-majority", "In joint consensus, a leader commits with the majority of the new members only.",
-        "raft.commit-quorum", "committed-without-quorum",
+        "raft-joint-one-majority",
+        "In joint consensus, a leader commits with a majority of only the new members.",
+        "raft.commit-quorum",
+        "committed-without-quorum",
         Simulation(nodes=3, seed=15, mutant="joint-one-majority", operations=20, clients=2),
     ),
     simulated(
-        "raft-late-configuration", "A leader goes on with the old members until the change is committed.",
-        "raft.configuration-in-use", "wrong-configuration-in-use",
+        "raft-late-configuration",
+        "A leader keeps using the old configuration until the change is committed.",
+        "raft.configuration-in-use",
+        "wrong-configuration-in-use",
         Simulation(nodes=3, seed=27, mutant="late-configuration", operations=20, clients=2),
     ),
     simulated(
-        "raft-change-in-any-term", "A new leader removes a member before it has committed anything in its own term.",
-        "raft.configuration-change", "change-before-own-term-committed",
+        "raft-change-in-any-term",
+        "A new leader removes a member before it has committed anything in its own term.",
+        "raft.configuration-change",
+        "change-before-own-term-committed",
         Simulation(nodes=3, seed=78, mutant="change-in-any-term", operations=20, clients=2),
     ),
     simulated(
-        "raft-read-index-without-quorum", "A leader that is cut off answers reads without asking whether it leads.",
-        "consistency.linearizable", "stale-read",
+        "raft-read-index-without-quorum",
+        "A leader that is cut off serves reads without confirming that it is still the leader.",
+        "consistency.linearizable",
+        "stale-read",
         Simulation(nodes=3, seed=86, mutant="read-index-without-quorum", operations=40, clients=4),
     ),
     simulated(
-        "raft-old-snapshot", "A late snapshot, older than what the node has, is installed.", "raft.snapshot-safety",
-        "snapshot-goes-back", Simulation(nodes=3, seed=89, mutant="old-snapshot", operations=20, clients=2),
+        "raft-old-snapshot",
+        "A node installs a delayed snapshot that is older than its own state.",
+        "raft.snapshot-safety",
+        "snapshot-goes-back",
+        Simulation(nodes=3, seed=89, mutant="old-snapshot", operations=20, clients=2),
     ),
-)  # fmt: skip
+)
 
 
 def node(process: str, name: str, **fields: Any) -> Row:
@@ -129,7 +174,7 @@ def raft() -> Iterator[Sample]:
         ("removed-without-conflict", "raft.truncate-on-conflict", "n1 drops an entry when it hears of a new term.", [
             node("n1", "init", term=1, **log(1)), node("n1", "append_entries", **log(1, 1)),
             node("n1", "become_follower", term=2, **log(1))]),
-        ("committed-entry-missing", "raft.leader-completeness", "The leader of term 3 lacks what term 2 committed.", [
+        ("committed-entry-missing", "raft.leader-completeness", "The leader of term 3 lacks a committed entry.", [
             node("n1", "init", term=1, commit=0, **log(1)), node("n2", "init", term=1, commit=0, **log(1)),
             node("n1", "become_leader", term=2, role="leader"), node("n1", "propose", **log(1, 2)),
             node("n1", "commit", commit=1), node("n2", "become_leader", term=3, role="leader")]),
@@ -140,7 +185,7 @@ def raft() -> Iterator[Sample]:
             node("n1", "state", term=3), node("n1", "state", term=2)]),
         ("commit-index-decreased", "raft.commit-index-monotonic", "n1's commit index falls from 5 to 4.", [
             node("n1", "init", term=1, commit=0), node("n1", "state", commit=5), node("n1", "state", commit=4)]),
-        ("leader-without-quorum", "raft.leader-quorum", "n1 of three leads with its own vote only.", [
+        ("leader-without-quorum", "raft.leader-quorum", "n1 leads three nodes with only its own vote.", [
             node("n2", "state", term=0, role="follower", vote=""),
             node("n3", "state", term=0, role="follower", vote=""),
             node("n1", "become_candidate", term=1, role="candidate", vote="n1"),
@@ -160,10 +205,10 @@ def raft() -> Iterator[Sample]:
             node("n1", "change_configuration", voters=["n1", "n2"], **log(2, 2, digests="c"),
                  entry_configurations=["n1 n2"]),
             node("n1", "change_configuration", voters=["n1"], **log(3, 2, digests="d"), entry_configurations=["n1"])]),
-        ("snapshot-contradicts-log", "raft.snapshot-safety", "n2's snapshot ends with another entry than n1 applied.", [
+        ("snapshot-contradicts-log", "raft.snapshot-safety", "n2's snapshot conflicts with n1's applied log.", [
             node("n1", "apply", commit=1, apply_index=1, apply_term=1, apply_digest="a"),
             node("n2", "take_snapshot", commit=1, snapshot_index=1, snapshot_term=2)]),
-        ("snapshots-differ", "raft.snapshot-safety", "Two snapshots up to one entry have different states.", [
+        ("snapshots-differ", "raft.snapshot-safety", "Two snapshots at the same index have different states.", [
             node("n1", "take_snapshot", commit=1, snapshot_index=1, snapshot_term=1, snapshot_digest="a"),
             node("n2", "take_snapshot", commit=1, snapshot_index=1, snapshot_term=1, snapshot_digest="b")]),
         ("snapshot-of-uncommitted", "raft.snapshot-safety", "n1 takes a snapshot of an entry that is not committed.", [

@@ -72,13 +72,13 @@ def snapshots() -> Iterator[Sample]:
          "record-a send-marker-ab take-marker-ab record-b state-b", {}),
         ("message-before-marker", "a records its state, sends money and only then its marker.",
          f"record-a send-money-ab send-marker-ab take-money-ab take-marker-ab {answer}", {}),
-        ("inconsistent-cut", "b's state has money that a's has not sent yet.",
+        ("inconsistent-cut", "b's recorded state includes money that a sent after recording its own.",
          f"record-a send-marker-ab send-money-ab take-marker-ab take-money-ab {answer}", {}),
-        ("recorded-late", "b takes a marker and goes on before it records its state.",
+        ("recorded-late", "b receives a marker and continues before it records its state.",
          f"send-money-ab record-a send-marker-ab take-marker-ab take-money-ab {answer}", {}),
-        ("never-recorded", "b takes a marker and never records its state.",
+        ("never-recorded", "b receives a marker and never records its state.",
          "record-a send-marker-ab take-marker-ab", {}),
-        ("marker-lost", "a's marker never arrives, money sent after it does.",
+        ("marker-lost", "a's marker never arrives, but money sent after it does.",
          "record-a send-marker-ab send-money-ab take-money-ab", {}),
         ("message-lost", "Money sent before the marker never arrives.",
          f"send-other-ab take-other-ab send-money-ab record-a send-marker-ab take-marker-ab {answer} state-a",
@@ -87,21 +87,21 @@ def snapshots() -> Iterator[Sample]:
          f"send-money-ab record-a send-marker-ab take-marker-ab {answer} take-money-ab", {}),
         ("message-overtook-marker", "Money arrives before a marker that was sent earlier.",
          f"record-a send-marker-ab send-money-ab take-money-ab take-marker-ab {answer}", {}),
-        ("first-channel-not-empty", "b records a message on the channel of its first marker.",
+        ("first-channel-not-empty", "b records a message on the channel that delivered its first marker.",
          f"{begin} {end}", {"state-b": {"snapshot.messages": [9]}}),
         ("channel-not-recorded", "a never records the state of its channel.",
          f"{begin} take-money-ba take-marker-ba", {}),
         ("channel-recorded-twice", "a records the state of its channel twice.", f"{begin} {end} state-a", {}),
-        ("channel-closed-early", "a records the state of its channel before the marker comes.",
+        ("channel-closed-early", "a records the state of its channel before the marker arrives.",
          f"{begin} take-money-ba state-a take-marker-ba", {}),
-        ("message-missing-in-channel", "Money on its way is in no state.", f"{begin} {end}",
+        ("message-missing-in-channel", "Money in flight is missing from the snapshot.", f"{begin} {end}",
          {"state-a": {"snapshot.messages": []}}),
         ("phantom-message-in-channel", "A channel's state has a message that nobody sent.", f"{begin} {end}",
          {"state-a": {"snapshot.messages": [7, 8]}}),
-        ("channel-out-of-order", "A channel's messages are recorded in another order than they came in.",
+        ("channel-out-of-order", "A channel's messages are recorded in a different order than they arrived.",
          f"send-money-ba send-more-ba {begin.removeprefix('send-money-ba ')} take-money-ba take-more-ba {more}",
          {"state-a": {"snapshot.messages": [8, 7]}}),
-        ("total-not-conserved", "The recorded shares add up to 95 of 100.", f"{begin} {end}",
+        ("total-not-conserved", "The recorded shares add up to 95 instead of 100.", f"{begin} {end}",
          {"record-b": {"snapshot.value": 65}}),
     ):  # fmt: skip
         check = "snapshot.chandy-lamport"
@@ -115,7 +115,7 @@ def snapshots() -> Iterator[Sample]:
 
 
 def colored_snapshots() -> Iterator[Sample]:
-    """Violations of snapshots with coloured messages, in which a sends b a message."""
+    """Violations of snapshots with colored messages, in which a sends b a message."""
     check, a, b = "snapshot.lai-yang", snapshot_row("a", "record"), snapshot_row("b", "record")
     white, red = message_rows("a", "b", 7, color=0), message_rows("a", "b", 7, color=1)
     for anomaly, about, rows in (
@@ -123,7 +123,7 @@ def colored_snapshots() -> Iterator[Sample]:
         ("red-before-recording", "a has not recorded its state and sends a red message.", [red[0], a, b, red[1]]),
         (
             "red-message-taken-white",
-            "b takes a red message before it records its state.",
+            "b receives a red message before it records its state.",
             [a, *red, {**b, "snapshot.before_receive": False}],
         ),
     ):
@@ -133,7 +133,7 @@ def colored_snapshots() -> Iterator[Sample]:
 
 HEALTHY_SNAPSHOTS = tuple(
     simulated(
-        name, f"Three processes of a bank and their snapshots after {who}; everything holds.", "", "",
+        name, f"Three bank processes take snapshots with the algorithm of {who}; everything holds.", "", "",
         Simulation(nodes=3, seed=1, operations=12), name,
     )
     for name, who in (("chandy-lamport", "Chandy and Lamport"), ("lai-yang", "Lai and Yang"))

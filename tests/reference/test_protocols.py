@@ -112,7 +112,7 @@ def test_the_page_of_mutants_shows_each_one_caught() -> None:
             row = re.search(rf"^\| `{mutant.name}`, \d+ runs \|.*$", part, re.MULTILINE)
             assert row, f"{name} {mutant.name}: python -m reference_impls.matrix > docs/reference/mutants.md"
             assert re.search(r"\*\*\d+\*\*", row[0]), f"{name} {mutant.name} is not caught"
-            assert f"`{mutant.name}` breaks: {mutant.breaks}." in part
+            assert f"`{mutant.name}` breaks the rule that {mutant.breaks}." in part
         correct = re.search(r"^\| correct, \d+ runs \|(.*)\|", part, re.MULTILINE)
         assert correct or not protocols()[name].mutants
         assert correct is None or set(correct[1]) <= set(" .|")

@@ -263,7 +263,7 @@ class TestWhatCannotBeHad:
     def test_a_schedule_of_somebody_else(self, tmp_path: Path) -> None:
         path = tmp_path / "plan.toml"
         path.write_text("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n9'\n")
-        with pytest.raises(TracekitError, match="n9, which takes no part"):
+        with pytest.raises(TracekitError, match="n9, which is not part of the run"):
             RAFT.simulate(over_tcp(faults=(str(path),)), None)
 
     def test_a_protocol_that_only_runs_in_the_simulator(self) -> None:
@@ -351,7 +351,7 @@ class TestNothingIsLeft:
 
     def test_after_a_node_that_cannot_start(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(processes, "COMMAND", (sys.executable, "-c", "raise SystemExit('no such thing')"))
-        with pytest.raises(TracekitError, match="ended by itself") as caught:
+        with pytest.raises(TracekitError, match="exited unexpectedly") as caught:
             RAFT.simulate(over_tcp(faults=()), None)
         assert caught.value.found == "no such thing"
 

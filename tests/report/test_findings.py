@@ -58,7 +58,7 @@ def test_a_page_lists_all_violations_or_says_how_many(total: int, listed: int) -
     result = two_leaders(total)
     page = render_report(result, result.require_execution())
     assert page.count(" data-turn>") == listed
-    assert (f"this page has only {listed}" in page) == (listed < total)
+    assert (f"this report has only {listed}" in page) == (listed < total)
 
 
 def test_terms_differ_in_colour_and_rivals_do_not(tab: Tab, tmp_path: Path) -> None:

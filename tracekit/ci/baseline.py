@@ -1,4 +1,11 @@
-"""Known violations, which do not fail the command. docs/decisions/0041-ci.md says how they are matched."""
+"""Known violations, which do not fail the command.
+
+An entry matches on a path, a check, its anomalies and a count. Event numbers, values and lines change with every
+recording, so a fingerprint of the witness would never match twice. The price is that a new bug with the same anomaly
+can replace an old one unnoticed.
+
+An entry counts as gone only if its check holds. That does not fail the job, because a race need not occur in every run.
+"""
 
 from __future__ import annotations
 

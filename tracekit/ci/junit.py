@@ -1,4 +1,8 @@
-"""JUnit XML, as the schema of Jenkins' xUnit plugin defines it: a suite for each run, a test for each check."""
+"""JUnit XML, as the schema of Jenkins' xUnit plugin defines it: a suite for each run, a test for each check.
+
+Unknown and unreadable runs are errors, because CI hosts show skipped tests as passing. The schema has no file or line
+for a test, so the failure's text starts with the location.
+"""
 
 from __future__ import annotations
 

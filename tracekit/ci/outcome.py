@@ -1,4 +1,8 @@
-"""What one command found in all its runs, also as the flat list of cases that every host's format is made from."""
+"""What one command found in all its runs, also as the flat list of cases that every host's format is made from.
+
+There is one case per check and run, because one bug can break a rule a thousand times, and hosts show only a few
+annotations.
+"""
 
 from __future__ import annotations
 

@@ -257,7 +257,7 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
 
 
 def _serve(execution: Execution, around: str | None) -> None:
-    """Analyses, and serves the page until Ctrl-C."""
+    """Analyzes, and serves the page until Ctrl-C."""
     import webbrowser
     from threading import Thread
     from urllib.parse import quote

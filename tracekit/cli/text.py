@@ -1,4 +1,4 @@
-"""What commands share: colours, progress on a terminal, and reading one run."""
+"""What commands share: colors, progress on a terminal, and reading one run."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ PROGRESS_LINE_S = 20.0
 
 
 def style(text: str, role: str) -> str:
-    """Colours text by its role. click removes the colours if the output is not a terminal."""
+    """Colors text by its role. click removes the colors if the output is not a terminal."""
     if role in COLOURS:
         return click.style(text, fg=COLOURS[role], bold=True)
     if role == "dim":

@@ -16,7 +16,7 @@ ESCAPES = str.maketrans({"\\": "\\\\", '"': "&quot;", "&": "&amp;"})
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:
-    """Gives each process a colour, and dashes the messages. Raises TracekitError TK241 above `MAX_EVENTS`."""
+    """Gives each process a color, and dashes the messages. Raises TracekitError TK241 above `MAX_EVENTS`."""
     from networkx.drawing.nx_pydot import to_pydot
 
     window.limit(MAX_EVENTS, "Graphviz")

@@ -43,7 +43,7 @@ def _diagram(window: Window, rows: Rows, width: int) -> str:
     """Returns the diagram, with labels of at most `width` characters.
 
     Mermaid's arrows are horizontal, but messages take time and overtake each other. So a send is drawn as a note, and
-    the arrow is drawn where the message arrives, labelled with the name of its send.
+    the arrow is drawn where the message arrives, labeled with the name of its send.
     """
     trace = window.trace
     lines = [f"participant p{p} as {_escape(trace.processes[p])}" for p in np.unique(trace.process[rows]).tolist()]

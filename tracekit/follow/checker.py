@@ -4,7 +4,7 @@ Rows wait in the backlog until every log has passed them, and then make a window
 verdict. So that no violation has to wait for a full window, the backlog is also judged *ahead*, on a copy. What that
 finds is certain if no line that is still to come can precede it, or if it stands although the logs' ends are missing.
 
-A short run never makes a window. At its end it is analysed whole.
+A short run never makes a window. At its end it is analyzed whole.
 """
 
 from __future__ import annotations
@@ -188,7 +188,7 @@ class Checker:
         return Job(outline, options, self.required | (names & {LINEARIZABLE}), request.asked, settings.all)
 
     def _capacity(self, backlog: Backlog) -> int:
-        """How many of the run's rows can be analysed at once."""
+        """How many of the run's rows can be analyzed at once."""
         needed = analysis_bytes(backlog.outline.sample, backlog.weights)
         return self.room * int(backlog.weights.sum()) // max(1, needed)
 

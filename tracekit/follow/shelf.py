@@ -21,7 +21,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 CHEAPER = 4
-"""A row on the shelf takes this many times less memory than one that is analysed."""
+"""A row on the shelf takes this many times less memory than one that is analyzed."""
 
 
 @dataclass

@@ -22,7 +22,7 @@ from tracekit.formats.text import open_binary
 from tracekit.inputs.rotation import named_alike
 
 MARK = 4096
-"""A file is recognised by this many bytes before the position."""
+"""A file is recognized by this many bytes before the position."""
 COARSE_NS = 2 * 10**9
 """A copy of a file may seem this much older than the file."""
 PIPE_BUFFER = 1 << 24

@@ -1,4 +1,4 @@
-"""Decompresses files, which are recognised by their first bytes and never by their names.
+"""Decompresses files, which are recognized by their first bytes and never by their names.
 
 Damaged or truncated data are an error, since nobody can tell what is missing. The standard library's file objects
 would silently drop a damaged second stream, so they are not used.

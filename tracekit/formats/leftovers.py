@@ -33,7 +33,7 @@ STACK_FRAME = r'^\s+(at|File) (?:[\w.$/<>]+ ?\([^()]*\)|"[^"]*", line \d+, in \S
 MAX_LINE = 2000
 """A line's shape and words are taken from this many characters. The rest is only searched for an event."""
 MODEL_START = 200
-"""In the rest, a used line is recognised by this many characters."""
+"""In the rest, a used line is recognized by this many characters."""
 MAX_MODELS, MAX_KEYS, MAX_CLOSE_LOOKS = 300, 4000, 100
 """The limits on shapes of used lines and on keys to compare with, and on shapes that are compared letter by letter."""
 SHARED_WORDS, SHARED_LETTERS = 0.6, 0.8

@@ -48,7 +48,7 @@ class Matches:
 def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: str) -> Matches:
     """Finds all matches of a user's expression, from left to right. Matches may span lines.
 
-    A long text is searched in parallel pieces if the expression is local and neighbouring pieces agree.
+    A long text is searched in parallel pieces if the expression is local and neighboring pieces agree.
 
     Raises
     ------
@@ -72,7 +72,7 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
 
 
 def _splice(pieces: list[Matches]) -> Matches | None:
-    """Merges the matches of overlapping pieces. Returns None unless all neighbours have two matches in common.
+    """Merges the matches of overlapping pieces. Returns None unless all neighbors have two matches in common.
 
     A piece may start or end in the middle of a match. After a match that both pieces contain, both searches proceed
     identically.

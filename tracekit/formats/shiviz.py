@@ -6,6 +6,9 @@ them, the reader tries the expressions of ShiViz's own examples, of GoVector and
 The rules follow ShiViz (js/model/parser.js, github.com/DistributedClocks/shiviz). The groups `host`, `clock` and
 `event` are required, and others are kept. Matches may span lines. A clock is JSON and must contain its own host. A
 zero component is the same as an absent one.
+
+The search is limited by processor time, although budgets elsewhere count steps. RE2 is linear for one match but not for
+all of them, and Arrow can neither count its steps nor stop it. So it runs in a thread that is abandoned on timeout.
 """
 
 from __future__ import annotations

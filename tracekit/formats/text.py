@@ -25,7 +25,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.trace import SetAside, SetAsides
 
 HEAD = 1 << 16
-"""A format is recognised by this many bytes from the start of the file."""
+"""A format is recognized by this many bytes from the start of the file."""
 INSIDE_QUOTES = "the line looks like a row, but a quotation mark above it makes it part of a cell"
 GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f" + "\ufffd]"
 """Matches a character that no line of text has, in Python and in RE2."""
@@ -39,7 +39,7 @@ MAX_TITLE_LINES = 20
 EMPTY_ROW = r'^[\s,;|]*$|^"?sep=.?"?[,;\s]*$'
 """Matches a line of a table that holds nothing, or only tells a spreadsheet the delimiter."""
 MAX_FIRST_LINE = 1 << 26
-"""If the first line is longer than `HEAD`, a format is recognised by this many more bytes of it."""
+"""If the first line is longer than `HEAD`, a format is recognized by this many more bytes of it."""
 MAX_LINE = 2_000_000_000
 """The limit on the bytes of a line, in a format with one record per line. An Arrow string holds little more."""
 LATIN_1 = "tracekit.latin-1"
@@ -183,7 +183,7 @@ def offsets_of(byte: bytes, data: bytes | memoryview) -> Int64:
 
 
 def strip_colours(data: bytes) -> bytes:
-    """Removes the ANSI escape sequences that colour a terminal's output."""
+    """Removes the ANSI escape sequences that color a terminal's output."""
     return re.sub(rb"\x1b\[[0-9;]*m", b"", data) if b"\x1b" in data else data
 
 

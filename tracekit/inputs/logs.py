@@ -66,7 +66,7 @@ class Logs:
                 raise
             return error
 
-    # Files that nothing recognises
+    # Files that nothing recognizes
 
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
         stated, is_asked = [name for name in self.formats if name != INFER], INFER in self.formats
@@ -85,7 +85,7 @@ class Logs:
     def _read_like_the_others(
         self, files: Mapping[Paths, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Outcome]:
-        """An excerpt of one server's log may lack the lines by which the other servers' logs were recognised."""
+        """An excerpt of one server's log may lack the lines by which the other servers' logs were recognized."""
         unknown = [p for p, one in outcomes.items() if getattr(one, "kind", None) is ErrorKind.UNKNOWN_FORMAT]
         logs = [log for found in outcomes.values() if unknown and isinstance(found, list) for log in found]
         readers = sorted({account.reader for log in logs for account in log.accounts})

@@ -61,7 +61,7 @@ class MemoryPath(VirtualPath):
 
     @classmethod
     def of_file(cls, path: Path, contents: bytes, origin: Origin | None = None) -> Self:
-        """Returns a file with these contents. Its neighbours are those of `path`."""
+        """Returns a file with these contents. Its neighbors are those of `path`."""
         file = cls(path)
         file.tree, file.origin = {**getattr(path, "tree", {}), _absolute(path): contents}, origin
         return file

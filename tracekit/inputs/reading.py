@@ -1,4 +1,4 @@
-"""Reads the executions in one file: unwraps it, recognises its format, and maps it if it has none."""
+"""Reads the executions in one file: unwraps it, recognizes its format, and maps it if it has none."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def read_traces(
     path: a file; ``-`` for standard input, or a pipe; a folder or an archive with a Jepsen test or a partitioned table;
         or, where there is no such file, the name of a sample.
     format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one; of several
-        the one that leaves fewest rows out; None: recognised by content.
+        the one that leaves fewest rows out; None: recognized by content.
 
     Raises
     ------

@@ -1,4 +1,4 @@
-"""Recognises the format of a file by its content."""
+"""Recognizes the format of a file by its content."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def late_start(path: Path) -> TracekitError | None:
 
 
 def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
-    """Returns the scattered formats that recognise the first piece of the file that any of them does."""
+    """Returns the scattered formats that recognize the first piece of the file that any of them does."""
     scattered = [f for f in formats().values() if f.scattered]
     phrases = "|".join("".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases)
     with open_stream(path) as stream:
@@ -111,7 +111,7 @@ def own_reader(path: Path, head: bytes) -> Format | None:
 
 
 def unknown_format(path: Path, head: bytes) -> TracekitError:
-    """Returns error TK201 for a file that no format recognises."""
+    """Returns error TK201 for a file that no format recognizes."""
     if not head:
         return TracekitError("TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE)
     refuse_known_binary(path, head)

@@ -1,4 +1,4 @@
-"""Recognises the files of a rotated log, and puts them together again.
+"""Recognizes the files of a rotated log, and puts them together again.
 
 Names alone do not decide: ``raft.log.1`` and ``raft.log.2`` may be two nodes, and files with dates may be the runs of
 two nights. So each file is first read by itself, and its times, processes and numbering must fit too.
@@ -123,7 +123,7 @@ class JoinedPath(MemoryPath):
     @cached_property
     def _whole(self) -> MemoryPath:
         files = self.files
-        if not files:  # It is a neighbour of the log.
+        if not files:  # It is a neighbor of the log.
             return MemoryPath(self)
         contents = [read_binary(file) for file in files]
         if all(data.startswith(MAGIC) for data in contents):

@@ -1,4 +1,4 @@
-"""Recognises what Docker, Kubernetes, syslog and the shell put around the lines of a log.
+"""Recognizes what Docker, Kubernetes, syslog and the shell put around the lines of a log.
 
 A wrapper may say which container or host wrote each line, and when. Wrappers nest, as in ``docker compose logs -t``
 shown by ``cat -n``. Many logs begin their own lines in a similar way, so a match alone is often not enough.
@@ -15,7 +15,7 @@ from tracekit.base.immutable import immutable
 from tracekit.formats.text import HEAD
 
 SAMPLE = 400
-"""A wrapper is recognised by this many lines, of which half must have it."""
+"""A wrapper is recognized by this many lines, of which half must have it."""
 
 ISO = r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?"
 YEARLESS = r"[A-Z][a-z]{2} [ \d]?\d \d\d:\d\d:\d\d(?:\.\d+)?"
@@ -175,7 +175,7 @@ def is_pasted(data: bytes) -> bool:
 
 
 def is_wrapped(head: bytes) -> bool:
-    """Whether the lines of a file have a wrapper, colours or no-break spaces. This looks at a few lines only."""
+    """Whether the lines of a file have a wrapper, colors or no-break spaces. This looks at a few lines only."""
     if b"\0" in head[:HEAD]:
         return False
     text = head[:HEAD].removeprefix(codecs.BOM_UTF8).decode("utf-8", "replace")

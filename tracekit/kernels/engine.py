@@ -1,4 +1,8 @@
-"""Decides whether kernels run interpreted or compiled (docs/decisions/0001)."""
+"""Decides whether kernels run interpreted or compiled.
+
+Small jobs run interpreted, because compiling would take longer than the job. A large job, or many small ones that add
+up, gets machine code. If compiling or loading fails, kernels run interpreted and a note says why.
+"""
 
 from __future__ import annotations
 

@@ -155,7 +155,7 @@ class Layout:
     absent: the strings that mean "no value" in CSV and text.
     encoding: if it is empty, the file is UTF-8 or has a byte-order mark.
     templates: by the column to which they apply.
-    keep_colours: whether ANSI colour codes stay in the lines, because a pattern refers to them.
+    keep_colours: whether ANSI color codes stay in the lines, because a pattern refers to them.
     """
 
     kind: str

@@ -128,7 +128,7 @@ def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
 
 
 def mentions_escape(text: str) -> bool:
-    """Whether a pattern names the character ESC, and so expects a log's colour codes to be left in place."""
+    """Whether a pattern names the character ESC, and so expects a log's color codes to be left in place."""
     return _ESCAPE_CHARACTER.search(text) is not None
 
 

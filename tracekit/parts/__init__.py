@@ -1,4 +1,4 @@
-"""Analyses a run that does not fit in memory, part by part.
+"""Analyzes a run that does not fit in memory, part by part.
 
 A part is a small whole run that is made of the large run's own rows. A family's *cut* says which rows belong together,
 and never how to judge them: the checks are the usual ones. Merged, a check is violated if it is in one part, else
@@ -11,5 +11,5 @@ unknown if it is in one, and else it holds.
     traffic.py              what is true of all messages: whether ids are used again, and whether sends are missing
     judging.py, merging.py  run the checks on one part; add up what the parts found
     schedule.py             chooses a cut for each check, and has an engine (engines.py) do the work
-    runs.py                 from files to results, whole or in parts
+    analyst.py              from files to results, whole or in parts
 """

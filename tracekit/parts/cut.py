@@ -96,7 +96,7 @@ class ByColumn(Cut):
     Attributes
     ----------
     label: labels all rows of a piece, whose `outline` describes the run. Labels of rows that `rows` does not choose are
-        ignored. The rows of all pieces that are `LATER` are then put together and labelled again, with True as the
+        ignored. The rows of all pieces that are `LATER` are then put together and labeled again, with True as the
         second argument.
     """
 

@@ -1,4 +1,7 @@
-"""Who does the tasks. An engine offers one function, and may repeat any task."""
+"""Who does the tasks. An engine offers one function, and may repeat any task.
+
+Workers exchange scratch files, so an engine needs no shuffle of its own.
+"""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ TINY = 2000
 
 
 def analysis_bytes(sample: Trace, weights: Int64 | None = None, columns: Collection[str] | None = None) -> int:
-    """The memory for analysing some columns of a trace. weights: how many rows each of its rows stands for."""
+    """The memory for analyzing some columns of a trace. weights: how many rows each of its rows stands for."""
     weights = np.broadcast_to(np.int64(1), len(sample)) if weights is None else weights
     chosen = (column for name, column in sample.columns.items() if columns is None or name in columns)
     return round(PER_EVENT * int(weights.sum()) + sum(_column_bytes(column, weights) for column in chosen))

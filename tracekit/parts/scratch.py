@@ -91,7 +91,7 @@ class Scratch:
 
 @contextmanager
 def scratch_folder(location: str | None) -> Iterator[Scratch]:
-    """Makes a folder inside a location, and removes it afterwards. Raises TracekitError TK109 if it cannot be made."""
+    """Makes a folder inside a location, and removes it afterward. Raises TracekitError TK109 if it cannot be made."""
     location = location or _default_location()
     scratch = Scratch(str(as_path(location).absolute() / f"tracekit-{os.urandom(6).hex()}"))
     files, folder = file_system(scratch.location)

@@ -1,4 +1,8 @@
-"""The first pass over a large input. It reads every piece once, and keeps a sample and a census of each log."""
+"""The first pass over a large input. It reads every piece once, and keeps a sample and a census of each log.
+
+The sample has an example of every process, field and kind of event. It decides once, for all parts, which checks apply,
+which are required, and what the model is.
+"""
 
 from __future__ import annotations
 

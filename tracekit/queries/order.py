@@ -1,4 +1,7 @@
-"""Happens-before as SQL functions, evaluated on whole batches of pairs. O(log n) per pair."""
+"""Happens-before as SQL functions, evaluated on whole batches of pairs. O(log n) per pair.
+
+They return NULL where the recording contradicts itself or lacks a clock.
+"""
 
 from __future__ import annotations
 

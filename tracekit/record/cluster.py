@@ -1,4 +1,4 @@
-"""Runs servers as child processes on loopback. They are signalled by process id, and none is left behind."""
+"""Runs servers as child processes on loopback. They are signaled by process id, and none is left behind."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Fault injection. Each fault lasts for the duration of a `with` block, and its start and end are recorded."""
+"""Fault injection. Each fault lasts for the duration of a `with` block, and its start and end are recorded.
+
+A kill is recorded as an event of the nemesis, not as a crash of the server. The server's own log can then be joined
+with the history unchanged.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,7 @@ class Nemesis:
 
     @contextmanager
     def kill(self, node: str) -> Iterator[None]:
-        """Kills a node, and afterwards restarts it with its data."""
+        """Kills a node, and afterward restarts it with its data."""
         self.history.fault("kill", process=node)
         self.cluster.kill(node)
         self.say(f"killed {node} ({self.cluster.kill_signal})")
@@ -46,7 +50,7 @@ class Nemesis:
 
     @contextmanager
     def pause(self, node: str) -> Iterator[None]:
-        """Sends SIGSTOP, and afterwards SIGCONT."""
+        """Sends SIGSTOP, and afterward SIGCONT."""
         self.history.fault("pause", process=node)
         self.cluster.pause(node)
         self.say(f"paused {node} (SIGSTOP)")

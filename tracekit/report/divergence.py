@@ -1,4 +1,8 @@
-"""Finds where and how two runs diverge, for the terminal and the HTML report."""
+"""Finds where and how two runs diverge, for the terminal and the HTML report.
+
+The runs are aligned at the last global state that both passed through. The first difference is the earliest one that no
+other difference caused. Later events are not aligned.
+"""
 
 from __future__ import annotations
 

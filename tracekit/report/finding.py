@@ -10,12 +10,12 @@ from tracekit.base.words import clean, wrapped
 from tracekit.results import Step, Violation
 
 Style = Callable[[str, str], str]
-"""Colours a string according to its role: ``style(text, "violated")``."""
+"""Colors a string according to its role: ``style(text, "violated")``."""
 BROKEN = "<- rule broken here"
 
 
 def plain(text: str, role: str) -> str:
-    """The style without colours."""
+    """The style without colors."""
     return text
 
 

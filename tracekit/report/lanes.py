@@ -49,7 +49,7 @@ def lanes(
     ----------
     rows: the events, in an order that respects happens-before.
     centre: the row to highlight.
-    style: colours a string according to its role.
+    style: colors a string according to its role.
     width: the terminal's width in characters.
     """
     trace = execution.trace

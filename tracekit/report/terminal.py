@@ -38,7 +38,7 @@ def render(result: Result, style: Style = plain, verbose: bool = False, width: i
 
     Parameters
     ----------
-    style: colours a string according to its role: a verdict, ``dim`` or ``name``.
+    style: colors a string according to its role: a verdict, ``dim`` or ``name``.
     verbose: show every check with its method and time, and every listed violation.
     width: the terminal's width in characters.
     """

@@ -59,7 +59,7 @@ class Excerpt:
     original_events: how many events the original has.
     minimal: whether no single event or call can be removed. It is false if the budget ran out first.
     proves: whether the violation stands whatever was left out. If not, only the original proves it.
-    needs: the options that must be given again to analyse the excerpt, because they name Python code.
+    needs: the options that must be given again to analyze the excerpt, because they name Python code.
     notes: for an anonymous excerpt, what was not replaced.
     """
 

@@ -95,7 +95,7 @@ def _witness(violation: Violation) -> list[tuple[str, str]]:
 
 
 def cost(trace: Trace, share: float = 1.0) -> int:
-    """The budget steps for selecting and analysing a share of a trace's events."""
+    """The budget steps for selecting and analyzing a share of a trace's events."""
     steps = trace.lists("txn")
     micro_operations = 0 if steps is None else int(steps.offsets[-1])
     return SETUP_STEPS + round(share * STEPS_PER_EVENT * (len(trace) + micro_operations))

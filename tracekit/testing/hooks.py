@@ -1,4 +1,8 @@
-"""The part of the pytest plugin that only tests which use tracekit load."""
+"""The part of the pytest plugin that only tests which use tracekit load.
+
+Calls are checked when the test function returns, and again at teardown if there are more. pytest would count a failure
+in teardown alone as an error next to a passed test.
+"""
 
 from __future__ import annotations
 

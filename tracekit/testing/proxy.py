@@ -113,7 +113,7 @@ def _is_lock(target: Any) -> bool:
 
 
 def _store_of(target: Any) -> str:
-    """Recognises the clients of Redis and memcached by their methods."""
+    """Recognizes the clients of Redis and memcached by their methods."""
     if all(hasattr(target, name) for name in ("execute_command", "setnx")):
         return REDIS
     of_sets = any(hasattr(target, name) for name in ("setnx", "remove", "discard", "contains"))

@@ -30,7 +30,7 @@ class Workload(RuleBasedStateMachine):
     """
 
     patience = 1.0
-    """Seconds to wait for calls at the end of an example. Those that still wait are cancelled."""
+    """Seconds to wait for calls at the end of an example. Those that still wait are canceled."""
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()

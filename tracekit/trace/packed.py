@@ -1,6 +1,9 @@
 """Arrays that are stored in little memory, and expanded only while somebody uses them.
 
 Most fields of a protocol are small numbers that few events record. In full they would take most of a trace's memory.
+
+`Column.values` expands the array for as long as the caller holds it, so take it once, outside any loop. `Column.at`
+reads one cell without expanding anything.
 """
 
 from __future__ import annotations

@@ -31,7 +31,7 @@ from tracekit.trace.vectors import NamedClocks
 
 MAGIC = b"PAR1"
 BYTES_PER_EVENT = 64
-"""The memory that analysing an event takes in addition to its columns."""
+"""The memory that analyzing an event takes in addition to its columns."""
 BYTES_PER_CELL = 64
 """The same for a value of a table that is read with a mapping."""
 Progress = Callable[[int, int], None]

@@ -92,7 +92,7 @@ def _counts_lines(trace: Trace) -> bool:
 
 
 def _sharing(trace: Trace, place: Int64) -> Pairs:
-    """The neighbours among the rows of one process that have the same place."""
+    """The neighbors among the rows of one process that have the same place."""
     in_order = np.array_equal(place, file_order(trace.process, len(trace.processes))) if place is trace.seq else False
     if in_order or (place[1:] > place[:-1]).all():
         return np.empty(0, np.int64), np.empty(0, np.int64)
@@ -160,7 +160,7 @@ def _with_distant_repeats(trace: Trace, order: Int64, time: Column, pairs: Pairs
 
 
 def _fingerprints(trace: Trace) -> Int64:
-    """A number for each row. Equal rows have the same, so sorting by it makes them neighbours."""
+    """A number for each row. Equal rows have the same, so sorting by it makes them neighbors."""
     mixed = trace.kind.astype(np.int64)
     for name in sorted(trace.columns.keys() - _made_up(trace)):
         if (column := trace.get(name)) is not None and column.values.dtype.kind != "f":

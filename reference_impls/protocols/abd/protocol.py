@@ -9,7 +9,7 @@ from reference_impls.workloads.stores import store
 
 DESIGN = store(
     name="abd",
-    summary="Quorum registers of Attiya, Bar-Noy and Dolev, with several writers: linearizable",
+    summary="Linearizable multi-writer quorum registers (Attiya, Bar-Noy and Dolev)",
     reference="Attiya, Bar-Noy & Dolev, Sharing Memory Robustly in Message-Passing Systems, 1995; several writers: "
     "Lynch & Shvartsman, Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts, 1997",
     claims=("clock.*", "channel.delivery", "consistency.linearizable"),

@@ -23,14 +23,18 @@ class CoinFirst(BenOr):
 
 BUGS = by_name(
     Bug(
-        Mutant("decide-early", "a value is decided if more than f processes propose it (step 3)",
-               "consensus.agreement"),
+        Mutant(
+            "decide-early", "a value is decided if more than f processes propose it (step 3)", "consensus.agreement"
+        ),
         DecideEarly,
     ),
     Bug(
-        Mutant("coin-first", "the first estimate is the input (step 0), so that a common one is decided",
-               "consensus.validity"),
+        Mutant(
+            "coin-first",
+            "a process starts with its input as its estimate, so that a unanimous input is decided (step 0)",
+            "consensus.validity",
+        ),
         CoinFirst,
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

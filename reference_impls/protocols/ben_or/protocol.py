@@ -67,7 +67,7 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 DESIGN = Design(
     name="ben-or",
-    summary="Binary consensus with a coin, or without one, under a scheduler that may want no decision",
+    summary="Binary consensus, randomized or deterministic, with an optional adversarial scheduler",
     reference="Ben-Or, Another Advantage of Free Choice, 1983; Fischer, Lynch & Paterson, Impossibility of Distributed "
     "Consensus with One Faulty Process, 1985",
     domain="consensus",

@@ -57,7 +57,7 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 DESIGN = Design(
     name="byzantine-generals",
-    summary="The Byzantine generals agree on an order by oral messages, though some are traitors",
+    summary="Byzantine agreement with the oral messages algorithm",
     reference="Lamport, Shostak & Pease, The Byzantine Generals Problem, 1982",
     domain="generals",
     claims=("clock.*", "channel.delivery", "generals.*"),

@@ -43,7 +43,7 @@ class ObeyAtOnce(General):
 
 BUGS = by_name(
     Bug(
-        Mutant("obey-at-once", "a lieutenant uses the majority of what he and the others were told (3)",
+        Mutant("obey-at-once", "a lieutenant obeys the majority of the orders that it and the others received (3)",
                "generals.agreement"),
         ObeyAtOnce,
         settings={"byzantine": "two-faced"},

@@ -35,7 +35,8 @@ BUGS = (
     Bug(
         Mutant(
             "skewed-last-writer",
-            "timestamps grow along causal order, so that the last writer is later than all it knew (COPS, section 4)",
+            "timestamps grow along causal order, so that a write wins over every write that it depends on (COPS, "
+            "section 4)",
             "consistency.causal-convergence",
         ),
         SkewedLastWriter,

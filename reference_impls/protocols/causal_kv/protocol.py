@@ -9,7 +9,7 @@ from reference_impls.workloads.stores import store
 
 DESIGN = store(
     name="causal-kv",
-    summary="Causal store: dependencies first, last writer wins by Lamport timestamps: causal and convergent",
+    summary="A causally consistent, convergent store in which the last writer wins by Lamport timestamp",
     reference="Ahamad et al., Causal Memory, 1995; Lloyd et al., Don't Settle for Eventual (COPS), 2011",
     claims=(
         "clock.*",

@@ -74,7 +74,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "lost-channel-state",
-            "a channel's state is what came in between recording and its marker (section 3, marker-receiving rule)",
+            "a channel's state is the messages that arrive after the receiver records its state and before the marker "
+            "(section 3, marker-receiving rule)",
             CHECK,
         ),
         LostChannelState,
@@ -86,7 +87,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "marker-not-forwarded",
-            "a process that records sends a marker along every outgoing channel (section 3, marker-sending rule)",
+            "a process that records its state sends a marker along every outgoing channel (section 3, "
+            "marker-sending rule)",
             CHECK,
         ),
         MarkerNotForwarded,

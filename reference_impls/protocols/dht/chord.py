@@ -1,4 +1,4 @@
-"""A node's neighbours on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
+"""A node's neighbors on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class ChordNode:
 
     @property
     def links(self) -> Links:
-        """Its neighbours."""
+        """Its neighbors."""
         return Links(self.predecessor, self.successors, self.successor)
 
     @property

@@ -33,14 +33,14 @@ class Route(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class AskLinks:
-    """Asks for a node's neighbours."""
+    """Asks for a node's neighbors."""
 
     EVENT: ClassVar[str] = "dht.links"
     node: int
 
 
 class Links(NamedTuple):
-    """A node's neighbours on the ring. `successor` is None while the node is looking for one."""
+    """A node's neighbors on the ring. `successor` is None while the node is looking for one."""
 
     predecessor: Peer
     successors: tuple[Peer, ...]

@@ -109,7 +109,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "original-chord",
-            "a node that joins has the successors of its predecessor, and only live nodes replace others (Zave 2017)",
+            "a joining node copies its predecessor's successor list, and only live nodes replace others (Zave 2017)",
             "dht.ring",
         ),
         OriginalChord,
@@ -118,7 +118,8 @@ BUGS = by_name(
     Bug(
         Mutant(
             "hash-modulo-n",
-            "when a node comes or goes, only the keys of its arcs move (Karger et al. 1997; Stoica et al. 2003, IV-B)",
+            "when a node joins or leaves, only the keys in its arcs move (Karger et al. 1997; Stoica et al. "
+            "2003, IV-B)",
             "dht.movement",
         ),
         ModuloHashing,
@@ -127,7 +128,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "finger-answers",
-            "only the node before a key knows the key's successor, fingers lead there (Stoica et al. 2003, IV-D)",
+            "a lookup is resolved by the key's predecessor, and fingers only route to it (Stoica et al. 2003, IV-D)",
             "dht.lookup",
         ),
         FingerAnswers,
@@ -135,7 +136,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "stale-replicas",
-            "a key's copies are at the nodes that follow it now (Stoica et al. 2003, IV-E)",
+            "a key's replicas are on its current successors (Stoica et al. 2003, IV-E)",
             "dht.replication",
         ),
         StaleReplicas,
@@ -154,7 +155,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "copies-on-one-host",
-            "copies are on different hosts, not on different nodes of one (DeCandia et al. 2007, 4.3)",
+            "replicas are on different hosts, not just on different virtual nodes (DeCandia et al. 2007, 4.3)",
             "dht.replication",
         ),
         SameHost,

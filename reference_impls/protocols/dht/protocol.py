@@ -37,7 +37,7 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 DESIGN = Design(
     name="dht",
-    summary="A distributed hash table: consistent hashing, virtual nodes and copies, on a ring as in Chord",
+    summary="A Chord-style distributed hash table with consistent hashing, virtual nodes and replication",
     reference="Karger et al., Consistent Hashing and Random Trees, 1997; Stoica et al., Chord, 2003; Zave, Reasoning "
     "about Identifier Spaces: How to Make Chord Correct, 2017",
     domain="dht",

@@ -36,7 +36,7 @@ BUGS = (
     Bug(
         Mutant(
             "lost-tombstone",
-            "an add that was removed has no effect when it arrives later (2P-Set, RR-7506, section 3.3.2)",
+            "an add has no effect if it arrives after its own removal (2P-Set, RR-7506, section 3.3.2)",
             "consistency.strong-eventual",
         ),
         LostTombstone,

@@ -9,7 +9,7 @@ from reference_impls.workloads.stores import store
 
 DESIGN = store(
     name="eventual-kv",
-    summary="Anti-entropy store with last-writer-wins registers, an OR-set and a PN-counter: strongly eventual",
+    summary="A strongly eventually consistent store with last-writer-wins registers, an OR-set and a PN-counter",
     reference="Demers et al., Epidemic Algorithms for Replicated Database Maintenance, 1987; Shapiro et al., "
     "Conflict-free Replicated Data Types, 2011",
     claims=("clock.*", "channel.delivery", "consistency.eventual", "consistency.strong-eventual"),

@@ -1,9 +1,9 @@
 """Lai & Yang, "On Distributed Snapshots", Information Processing Letters 25, 1987: snapshots without FIFO channels.
 
-A process is white until it records its state, and red afterwards. A message has its sender's colour. A white process
+A process is white until it records its state, and red afterward. A message has its sender's color. A white process
 records its state before it accepts a red message. A channel's state is the white messages that a red process receives.
 
-Snapshots are taken repeatedly, so a colour is the number of the latest snapshot that the process has recorded. It is
+Snapshots are taken repeatedly, so a color is the number of the latest snapshot that the process has recorded. It is
 red
 for that snapshot and all earlier ones.
 

@@ -10,7 +10,7 @@ from tracekit.protocols import Mutant
 
 
 class WhiteAfterRecording(LaiYangNode):
-    """Colours its messages one snapshot late."""
+    """Colors its messages one snapshot late."""
 
     def _message_color(self) -> int:
         return max(0, self.color - 1)
@@ -40,15 +40,15 @@ class RecordedTwice(LaiYangNode):
 
 CHECK = "snapshot.lai-yang"
 BUGS = by_name(
-    Bug(Mutant("white-after-recording", "a red process sends red messages only", CHECK), WhiteAfterRecording),
+    Bug(Mutant("white-after-recording", "a red process sends only red messages", CHECK), WhiteAfterRecording),
     Bug(
-        Mutant("red-message-taken", "a white process records its state before it takes a red message", CHECK),
+        Mutant("red-message-taken", "a white process records its state before it handles a red message", CHECK),
         RedMessageTaken,
     ),
     Bug(
-        Mutant("lost-channel-state", "a channel's state is the white messages that a red process gets", CHECK),
+        Mutant("lost-channel-state", "a channel's state is the white messages that a red process receives", CHECK),
         LostChannelState,
     ),
-    Bug(Mutant("recorded-twice", "a process records its state once in a snapshot", CHECK), RecordedTwice),
+    Bug(Mutant("recorded-twice", "a process records its state once per snapshot", CHECK), RecordedTwice),
 )
 """The bugs, by mutant name."""

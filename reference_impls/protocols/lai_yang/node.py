@@ -1,4 +1,4 @@
-"""A process of the bank that takes snapshots with coloured messages."""
+"""A process of the bank that takes snapshots with colored messages."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Recording:
 
 
 class LaiYangNode(BankNode):
-    """A process that is white for snapshot k until it has recorded it, and red afterwards.
+    """A process that is white for snapshot k until it has recorded it, and red afterward.
 
     Attributes
     ----------
@@ -62,7 +62,7 @@ class LaiYangNode(BankNode):
         return self._turn_red(self.color + 1)
 
     def send_transfer(self, to: str, transfer: Transfer) -> list[Effect]:
-        """A message gets the colour of its sender."""
+        """A message gets the color of its sender."""
         self.sent[to] += 1
         return super().send_transfer(to, transfer._replace(color=self._message_color()))
 

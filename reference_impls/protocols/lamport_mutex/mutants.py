@@ -39,19 +39,31 @@ class TimeOnly(LamportNode):
 EXCLUSION, ORDER = "lock.mutual-exclusion", "lock.timestamp-order"
 BUGS = by_name(
     Bug(
-        Mutant("without-acknowledgements", "it has heard from every other process (rule 5 ii)", EXCLUSION),
+        Mutant(
+            "without-acknowledgements",
+            "a process enters only after it has heard from every other process (rule 5 ii)",
+            EXCLUSION,
+        ),
         WithoutAcknowledgements,
     ),
     Bug(
-        Mutant("one-acknowledgement-missing", "it has heard from every other process (rule 5 ii)", EXCLUSION),
+        Mutant(
+            "one-acknowledgement-missing",
+            "a process enters only after it has heard from every other process (rule 5 ii)",
+            EXCLUSION,
+        ),
         OneMissing,
     ),
     Bug(
-        Mutant("last-first", "its request is ordered before every other one in its queue (rule 5 i)", ORDER),
+        Mutant("last-first", "a process enters only if its request is first in its queue (rule 5 i)", ORDER),
         LastFirst,
     ),
     Bug(
-        Mutant("equal-timestamps", "the order => is total: equal timestamps are told apart (rule 5 i)", EXCLUSION),
+        Mutant(
+            "equal-timestamps",
+            "ties between timestamps are broken, so that requests are totally ordered (rule 5 i)",
+            EXCLUSION,
+        ),
         TimeOnly,
     ),
     Bug(

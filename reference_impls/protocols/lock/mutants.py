@@ -101,23 +101,23 @@ BUGS = by_name(
         workload=Locking(storage=ForgetfulStorage),
     ),
     Bug(
-        Mutant("tokens-start-again", "tokens only grow, over a failover as well (Chubby, section 2.4)", FENCING),
+        Mutant("tokens-start-again", "tokens only increase, even across a failover (Chubby, section 2.4)", FENCING),
         ForgetsTokens,
         faults=("crash", "partition"),
     ),
     Bug(
-        Mutant("release-without-owner", "a lock is given back by its holder only", "lock.owner-release"),
+        Mutant("release-without-owner", "only the holder of a lock can release it", "lock.owner-release"),
         ReleaseByAnybody,
         faults=("pause", "slow"),
     ),
     Bug(
-        Mutant("extend-after-expiry", "a lease that is over cannot be extended (Gray & Cheriton)", LEASES),
+        Mutant("extend-after-expiry", "an expired lease cannot be extended (Gray & Cheriton)", LEASES),
         ExtendsWhatIsOver,
         faults=("pause", "slow", "reordering", "loss"),
     ),
     Bug(
         Mutant(
-            "failover-loses-lock", "who takes over knows the locks of his predecessor (Chubby, section 2.9)",
+            "failover-loses-lock", "a new leader knows the locks that its predecessor granted (Chubby, section 2.9)",
             "lock.mutual-exclusion",
         ),
         LosesLocks,
@@ -125,7 +125,7 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "failover-without-waiting", "who takes over waits until the leases granted before are over (Chubby, 2.9)",
+            "failover-without-waiting", "a new leader waits until earlier leases have expired (Chubby, 2.9)",
             LEASES,
         ),
         DoesNotWait,
@@ -133,7 +133,7 @@ BUGS = by_name(
     ),
     Bug(
         Mutant(
-            "drifting-clock", "a client allows for clocks that drift apart (Gray & Cheriton)",
+            "drifting-clock", "a client allows for clock drift (Gray & Cheriton)",
             LEASES,
         ),
         faults=("clock-drift", "pause"),

@@ -12,7 +12,7 @@ from tracekit.protocols import Setting
 
 DESIGN = Design(
     name="lock",
-    summary="A replicated lock service with leases and fencing tokens, and a storage that compares the tokens",
+    summary="A replicated lock service with leases and fencing tokens, and a storage server that checks the tokens",
     reference="Gray & Cheriton, Leases, 1989; Burrows, The Chubby Lock Service for Loosely-Coupled Distributed "
     "Systems, 2006; fencing tokens: Kleppmann, How to do distributed locking, 2016",
     domain="lock",

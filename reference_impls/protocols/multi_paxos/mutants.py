@@ -142,12 +142,12 @@ PROMISES = Ambush("paxos.prepare", chance=0.5, down_ns=2 * MILLISECOND, times=40
 
 BUGS = by_name(
     Bug(
-        Mutant("out-of-order", "a command is applied when all earlier ones are (3)", "smr.prefix"),
+        Mutant("out-of-order", "a command is applied only after all earlier ones (3)", "smr.prefix"),
         OutOfOrder,
         ("loss", "reordering"),
     ),
     Bug(
-        Mutant("apply-twice", "what the recovered state contains is not applied again (PMMC: perform)",
+        Mutant("apply-twice", "commands in the recovered state are not applied again (PMMC: perform)",
                "smr.exactly-once"),
         ApplyTwice,
         ("loss",),
@@ -192,7 +192,7 @@ BUGS = by_name(
         ("loss",),
     ),
     Bug(
-        Mutant("local-reads", "a read is ordered with the other commands, by a slot (3)",
+        Mutant("local-reads", "a read is given a slot, like any other command (3)",
                "consistency.linearizable"),
         LocalReads,
         ("partition", "loss"),

@@ -110,7 +110,7 @@ BUGS = by_name(
         RESTARTS,
     ),
     Bug(
-        Mutant("reuse-ballot", "a proposer never uses a number again, even after a restart (2.5)",
+        Mutant("reuse-ballot", "a proposer never reuses a proposal number, even after a restart (2.5)",
                "paxos.unique-ballot"),
         ReuseBallot,
         ("loss",),

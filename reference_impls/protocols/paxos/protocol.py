@@ -11,7 +11,7 @@ from reference_impls.workloads.proposals import Proposals
 
 DESIGN = Design(
     name="paxos",
-    summary="Paxos: consensus on single values, many instances, several proposers",
+    summary="Single-decree Paxos, with many instances and several proposers",
     reference="Lamport, Paxos Made Simple, 2001",
     domain="paxos",
     claims=("clock.*", "channel.delivery", "paxos.*"),

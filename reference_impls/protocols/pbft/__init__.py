@@ -4,7 +4,7 @@ It follows Castro & Liskov, "Practical Byzantine Fault Tolerance" (OSDI 1999), a
 sections. `ordering` has the client's request and the three phases (4.1, 4.2), `checkpoints` has garbage collection
 (4.3), `views` has the view change (4.4), and `client` has the client's side of 4.1.
 
-Authentication is modelled: the runtime tells a replica who sent a message. A nested message, as in a certificate,
+Authentication is modeled: the runtime tells a replica who sent a message. A nested message, as in a certificate,
 carries its signer's name, and no process ever forges one. A certificate is therefore a list of names. A request also
 names its signer, because replicas forward it.
 

@@ -74,37 +74,56 @@ PRIMARIES = Ambush("pbft.prepare", chance=0.02, down_ns=400 * MILLISECOND, times
 
 BUGS = by_name(
     Bug(
-        Mutant("small-quorum", "a request is prepared with a pre-prepare and 2f matching prepares (4.2)",
-               "pbft.prepared-certificate"),
+        Mutant(
+            "small-quorum",
+            "a request is prepared with a pre-prepare and 2f matching prepares (4.2)",
+            "pbft.prepared-certificate",
+        ),
         SmallQuorum,
     ),
     Bug(
-        Mutant("count-twice", "the messages of a certificate are from different replicas (4.2)",
-               "pbft.prepared-certificate"),
+        Mutant(
+            "count-twice",
+            "the messages of a certificate are from different replicas (4.2)",
+            "pbft.prepared-certificate",
+        ),
         CountTwice,
         ("duplication", "loss"),
     ),
     Bug(
-        Mutant("execute-early", "a request is executed with commits of 2f + 1 replicas (4.2)",
-               "pbft.committed-certificate"),
+        Mutant(
+            "execute-early",
+            "a request is executed only after commits from 2f + 1 replicas (4.2)",
+            "pbft.committed-certificate",
+        ),
         ExecuteEarly,
     ),
     Bug(
-        Mutant("trust-digest", "a backup accepts a pre-prepare only if d is the digest for m (4.2)", "pbft.agreement"),
+        Mutant(
+            "trust-digest",
+            "a backup accepts a pre-prepare only if its digest matches the request (4.2)",
+            "pbft.agreement",
+        ),
         TrustDigest,
         (),
         settings={"byzantine": "wrong-digest"},
     ),
     Bug(
-        Mutant("trust-primary", "a backup accepts a pre-prepare only if the client has signed the request (4.2)",
-               "pbft.validity"),
+        Mutant(
+            "trust-primary",
+            "a backup accepts a pre-prepare only if the client has signed the request (4.2)",
+            "pbft.validity",
+        ),
         TrustPrimary,
         (),
         settings={"byzantine": "forge"},
     ),
     Bug(
-        Mutant("accept-second", "a backup accepts one pre-prepare for a view and a sequence number (4.2)",
-               "pbft.equivocation"),
+        Mutant(
+            "accept-second",
+            "a backup accepts one pre-prepare for a view and a sequence number (4.2)",
+            "pbft.equivocation",
+        ),
         AcceptSecond,
         ("loss",),
         settings={"byzantine": "equivocate"},
@@ -116,9 +135,12 @@ BUGS = by_name(
         (PRIMARIES,),
     ),
     Bug(
-        Mutant("stable-alone", "a checkpoint is stable with checkpoint messages of 2f + 1 replicas (4.3)",
-               "pbft.checkpoint"),
+        Mutant(
+            "stable-alone",
+            "a checkpoint is stable only after checkpoint messages from 2f + 1 replicas (4.3)",
+            "pbft.checkpoint",
+        ),
         StableAlone,
     ),
-)  # fmt: skip
+)
 """The bugs, by mutant name."""

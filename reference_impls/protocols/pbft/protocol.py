@@ -21,7 +21,7 @@ def signed(command: Command) -> Request:
 
 DESIGN = Design(
     name="pbft",
-    summary="PBFT: a replicated key-value store that bears Byzantine replicas",
+    summary="PBFT: a replicated key-value store that tolerates Byzantine replicas",
     reference="Castro & Liskov, Practical Byzantine Fault Tolerance, OSDI 1999",
     domain="pbft",
     claims=("clock.*", "channel.delivery", "pbft.*", "smr.*", "consistency.linearizable"),

@@ -30,12 +30,16 @@ class VolatileBackup(Server):
 
 BUGS = (
     Bug(
-        Mutant("out-of-order", "backups apply the primary's log in its order", "consistency.strong-eventual"),
+        Mutant("out-of-order", "backups apply the primary's log in order", "consistency.strong-eventual"),
         OutOfOrder,
         ("reordering", "loss"),
     ),
     Bug(
-        Mutant("volatile-backup", "what a backup has shown is stable there (Terry et al.)", "session.monotonic-reads"),
+        Mutant(
+            "volatile-backup",
+            "a backup persists every update before it serves it (Terry et al.)",
+            "session.monotonic-reads",
+        ),
         VolatileBackup,
         ("crash", "loss"),
     ),

@@ -127,7 +127,7 @@ class AppendEntriesResponse(NamedTuple):
     ----------
     match: on success, the index up to which the follower's log is known to match the leader's.
     hint: on failure, the index from which the leader should retry: the first of the conflicting term, or the end of a
-        log that is too short (the optimisation at the end of 5.3).
+        log that is too short (the optimization at the end of 5.3).
     round: the round of the request, or 0 if its term was refused.
     """
 

@@ -149,7 +149,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "commit-older-term",
-            "a leader commits only entries of its own term by counting (5.4.2, Figure 8)",
+            "a leader counts replicas only to commit entries of its own term (5.4.2, Figure 8)",
             "raft.commit-current-term",
         ),
         CommitOlderTerm,
@@ -164,7 +164,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "forget-vote",
-            "votedFor is on stable storage before the server answers (Figure 2)",
+            "votedFor is on stable storage before the server responds (Figure 2)",
             "raft.one-vote-per-term",
         ),
         ForgetVote,
@@ -174,7 +174,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "vote-without-log-check",
-            "a vote goes only to a log at least as up to date as the voter's (5.4.1)",
+            "a server votes only for a candidate whose log is at least as up to date as its own (5.4.1)",
             "raft.vote-up-to-date",
         ),
         VoteWithoutLogCheck,
@@ -206,7 +206,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "drop-uncommitted",
-            "a new term removes no entries, only a conflict does (Figure 2, receiver 3)",
+            "entries are removed only because of a conflict, never because of a new term (Figure 2, receiver 3)",
             "raft.truncate-on-conflict",
         ),
         DropUncommitted,
@@ -241,14 +241,14 @@ BUGS = by_name(
         LateConfiguration,
     ),
     Bug(
-        Mutant("count-learners", "learners are not counted towards majorities (thesis 4.2.1)", "raft.commit-quorum"),
+        Mutant("count-learners", "learners are not counted toward majorities (thesis 4.2.1)", "raft.commit-quorum"),
         CountLearners,
         ("partition", "loss"),
     ),
     Bug(
         Mutant(
             "read-index-without-quorum",
-            "a majority answers a round of heartbeats before a read is (thesis 6.4)",
+            "a leader serves a read only after a majority acknowledges a round of heartbeats (thesis 6.4)",
             "consistency.linearizable",
         ),
         ReadWithoutQuorum,
@@ -259,7 +259,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "old-snapshot",
-            "a snapshot that says no more than the server has is not installed (7)",
+            "a server does not install a snapshot that it has already caught up with (7)",
             "raft.snapshot-safety",
         ),
         OldSnapshot,

@@ -46,7 +46,7 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 
 def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """Leases do not tolerate clock faults, because a lease is timed on one clock and honoured on others.
+    """Leases do not tolerate clock faults, because a lease is timed on one clock and honored on others.
 
     A pause does no harm, since a read is served as of the time at which the lease held.
     """
@@ -55,7 +55,7 @@ def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
 
 DESIGN = Design(
     name="raft",
-    summary="Raft consensus under a replicated key-value store",
+    summary="A key-value store replicated with Raft",
     reference="Ongaro & Ousterhout, In Search of an Understandable Consensus Algorithm (extended version), 2014; "
     "Ongaro, Consensus: Bridging Theory and Practice, 2014",
     domain="raft",

@@ -123,7 +123,7 @@ class Server(ABC):
         """Starts replicating after winning an election."""
 
     def _begin_to_lead(self) -> None:
-        """Figure 2: reinitialises the leader's volatile state after an election. Each concern adds its own."""
+        """Figure 2: reinitializes the leader's volatile state after an election. Each concern adds its own."""
         self.next = dict.fromkeys(self.others, self.log.last_index + 1)
         self.match = dict.fromkeys(self.others, 0)
         self.waiting, self.asked = set(), set()

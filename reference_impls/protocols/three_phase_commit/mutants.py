@@ -75,7 +75,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "uncertain-commit",
-            "an elected coordinator that finds all uncertain aborts (TR3)",
+            "an elected coordinator aborts if all processes are uncertain (TR3)",
             "atomic-commit.pre-commit",
         ),
         UncertainCommit,
@@ -85,7 +85,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "recover-alone",
-            "a process that has failed while it was uncertain asks the others; all reach one decision (AC1)",
+            "a process that failed while uncertain asks the others, so that all reach the same decision (AC1)",
             "atomic-commit.agreement",
         ),
         RecoverAlone,

@@ -10,7 +10,7 @@ from reference_impls.workloads.transactions import TransactionWorkload
 
 DESIGN = Design(
     name="three-phase-commit",
-    summary="Three-phase commit of distributed transactions: no operational site waits for a failed one",
+    summary="Three-phase commit, in which no operational site waits for a failed one",
     reference="Skeen, Nonblocking Commit Protocols, SIGMOD 1981; Bernstein, Hadzilacos & Goodman, Concurrency Control "
     "and Recovery in Database Systems, 1987, 7.5",
     domain="commit",

@@ -6,7 +6,7 @@ book's sections, and AC1 to AC5 are its rules for atomic commitment.
 
 Not implemented:
 
-* Decentralised and linear 2PC, which use other message patterns (7.4, evaluation and variations).
+* Decentralized and linear 2PC, which use other message patterns (7.4, evaluation and variations).
 * Log truncation (7.4). The acknowledgements that it needs do exist: a coordinator that has them all writes an end
   record, and does not resend its decision after a crash.
 

@@ -74,21 +74,22 @@ BUGS = by_name(
     Bug(
         Mutant(
             "commit-on-timeout",
-            "commit is decided only if all have voted yes (AC3); without all votes the coordinator aborts (7.4)",
+            "commit is decided only if all have voted yes (AC3), and the coordinator aborts if a vote is missing (7.4)",
             "atomic-commit.validity",
         ),
         CommitOnTimeout,
         ("crash", "loss"),
     ),
     Bug(
-        Mutant("change-vote", "a process has one vote (7.3)", "atomic-commit.one-vote"),
+        Mutant("change-vote", "a process votes only once (7.3)", "atomic-commit.one-vote"),
         ChangeVote,
         ("duplication", "loss"),
     ),
     Bug(
         Mutant(
             "forget-decision",
-            "the commit record is in the log before the first COMMIT is sent (7.4); no decision is reversed (AC2)",
+            "the commit record is in the log before the first COMMIT is sent (7.4), so that no decision is "
+            "reversed (AC2)",
             "atomic-commit.irrevocable",
         ),
         ForgetDecision,
@@ -98,7 +99,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "forget-vote",
-            "the yes record is in the log before the vote is sent (7.4), so that it decides in the end (AC5)",
+            "the yes record is in the log before the vote is sent (7.4), so that the process eventually decides (AC5)",
             "atomic-commit.termination",
         ),
         ForgetVote,
@@ -108,7 +109,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "heuristic-abort",
-            "an uncertain process may not decide by itself (7.4); all reach one decision (AC1)",
+            "an uncertain process may not decide by itself (7.4), so that all reach the same decision (AC1)",
             "atomic-commit.agreement",
         ),
         HeuristicAbort,
@@ -117,7 +118,7 @@ BUGS = by_name(
     Bug(
         Mutant(
             "wait-for-coordinator",
-            "an uncertain process asks the others when it has waited too long (7.4); all decide in the end (AC5)",
+            "an uncertain process asks the others when it times out (7.4), so that all eventually decide (AC5)",
             "atomic-commit.termination",
         ),
         WaitForCoordinator,

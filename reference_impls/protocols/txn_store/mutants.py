@@ -82,7 +82,7 @@ BUGS = by_name(
     ),
     _bug(
         "stale-snapshot", StaleSnapshot, "si", "strong-snapshot",
-        "a transaction starts at a new timestamp of the oracle (Peng & Dabek 2010, 2.3)",
+        "a transaction starts at a fresh timestamp from the oracle (Peng & Dabek 2010, 2.3)",
     ),
     _bug(
         "phantom", Phantom, "2pl", "serializable",

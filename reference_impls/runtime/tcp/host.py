@@ -151,7 +151,7 @@ class Host:
             self._timers.pop(name).cancel()
 
     def _expire(self, name: str, timer: asyncio.TimerHandle) -> None:
-        """Fires a timer, unless it was moved or cancelled while the process was busy."""
+        """Fires a timer, unless it was moved or canceled while the process was busy."""
         if self._timers.get(name) is timer:
             del self._timers[name]
             self._perform("internal", self.process.on_timer(self.clock(), name), None)

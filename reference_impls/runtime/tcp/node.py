@@ -69,7 +69,7 @@ class Job:
 
 
 def design_of(protocol: str) -> Design:
-    """Imports one protocol's design. The catalogue would load all protocols and the simulator."""
+    """Imports one protocol's design. The catalog would load all protocols and the simulator."""
     module = importlib.import_module(f"reference_impls.protocols.{protocol.replace('-', '_')}.protocol")
     design: Design = module.DESIGN
     return design

@@ -103,7 +103,7 @@ class NodeProcess:
         TracekitError: TK409 if it has exited by itself.
         """
         if self._process is not None and not self._killed and self._process.poll() is not None:
-            raise self._failure(f"the process of {self.name} ended by itself")
+            raise self._failure(f"the process of {self.name} exited unexpectedly")
 
     async def wait_stopped(self) -> None:
         """Waits until it has closed its log and exited after a `Stop`. Returns at once if it is down.
@@ -120,7 +120,7 @@ class NodeProcess:
                 break
             await asyncio.sleep(POLL_S)
         if self._process.returncode != 0:
-            raise self._failure(f"the process of {self.name} did not come to an end")
+            raise self._failure(f"the process of {self.name} did not exit")
 
     def close(self) -> None:
         """Kills it for good, and waits until it has exited."""
@@ -174,6 +174,7 @@ class NodeProcess:
             "TK409",
             summary,
             at=f"{self.name}, process {self._process.pid}",
-            found="\n".join(stderr[-3:]) or ("it still runs" if code is None else f"exit code {code}, and not a word"),
-            help="nothing was recorded; the same run in the simulator: --transport sim",
+            found="\n".join(stderr[-3:])
+            or ("it is still running" if code is None else f"exit code {code} and no output"),
+            help="nothing was recorded; to run this in the simulator, use --transport sim",
         )

@@ -44,7 +44,7 @@ def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
     if len(plan.nodes) > MAX_NODES:
         raise TracekitError(
             "TK401",
-            "too many nodes, where each is a process of this machine",
+            "too many nodes to run as processes on one machine",
             at="--nodes, --transport tcp",
             found=str(len(plan.nodes)),
             want=f"{MAX_NODES} or fewer",
@@ -78,9 +78,10 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
                 raise
             raise TracekitError(
                 "TK410",
-                f"the run did not come to its end within {seconds:.0f} s",
+                f"the run did not finish within {seconds:.0f} s",
                 found=cluster.describe_progress(),
-                help="the machine may be too busy for so many nodes, or the protocol may be stuck: try --transport sim",
+                help="the machine may be too busy for this many nodes, or the protocol may be stuck; try "
+                "--transport sim",
             ) from None
     return cluster
 

@@ -2,9 +2,8 @@
 
 A killed process may have persisted something that it had not yet recorded in its trace. Nobody can have seen that,
 because it had not been sent either. To keep storage and trace consistent, such records are rolled back (`roll_back`),
-as
-if the kill had come slightly earlier. Each record therefore stores how many events the trace had before it, and it only
-counts if another event followed.
+as if the kill had come slightly earlier. Each record therefore stores how many events the trace had before it, and it
+only counts if another event followed.
 """
 
 from __future__ import annotations

@@ -1,10 +1,9 @@
 """The wire format. A frame is one immutable value, sent as its length and a pickle that may contain only data.
 
 Unlike JSON, pickle preserves tuples, named tuples and dataclasses. An untrusted pickle could run arbitrary code, so
-this
-reader builds only plain containers and certain classes from modules that are already loaded. These are the protocols'
-classes, which are pure and have no side effects when built (a checkpoint may hold a whole state machine), and this
-package's named tuples, frozen dataclasses and enums.
+this reader builds only plain containers and certain classes from modules that are already loaded. These are the
+protocols' classes, which are pure and have no side effects when built (a checkpoint may hold a whole state machine),
+and this package's named tuples, frozen dataclasses and enums.
 """
 
 from __future__ import annotations
@@ -102,7 +101,7 @@ class _Reader(pickle.Unpickler):
         cls = getattr(sys.modules.get(module), name, None)
         is_class = isinstance(cls, type) and (cls.__module__, cls.__qualname__) == (module, name)
         if not is_class or not (cls is Random or _is_pure(cls) or _is_data(cls)):
-            raise pickle.UnpicklingError(f"{module}.{name} is no class of protocols or their data")
+            raise pickle.UnpicklingError(f"{module}.{name} is not a class that protocols may send")
         return cls
 
 
@@ -153,7 +152,7 @@ async def receive(reader: StreamReader) -> Frame | None:
         return None
     frame = loads(body)
     if not isinstance(frame, Frame):
-        raise InvalidFrame(f"a {type(frame).__name__} is no frame")
+        raise InvalidFrame(f"a {type(frame).__name__} is not a frame")
     return frame
 
 

@@ -1,4 +1,4 @@
-"""Recognises and reads the server logs and write-ahead logs of etcd."""
+"""Recognizes and reads the server logs and write-ahead logs of etcd."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Scans a Jepsen history into one column per key. The maps are EDN or JSON, one per line or in a list."""
+"""Scans a Jepsen history into one column per key. The maps are EDN or JSON, one per line or in a list.
+
+Values stay text until the end, because only the complete history shows whether they are transactions or the pairs of
+jepsen.independent.
+"""
 
 from __future__ import annotations
 
@@ -288,7 +292,7 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
             continue
         if name == "value":
             own = spans[number]
-            own[:, 1] += own[:, 0] >= 0  # An ellipsis is recognised by what follows it.
+            own[:, 1] += own[:, 0] >= 0  # An ellipsis is recognized by what follows it.
             parts[key], sizes = Part.absent(len(own)), narrow(own[:, 1] - own[:, 0])
             values = source.gather(own).buffers()[2]
         else:

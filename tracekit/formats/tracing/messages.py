@@ -125,7 +125,7 @@ class JsonMessages:
         return pa.array(numbers, pa.int64()).take(coded.indices)
 
     def ids(self, field: Field) -> pa.Array:
-        """Returns ids in hexadecimal. Ids have 8 or 16 bytes, so those in base64 can be recognised by their padding."""
+        """Returns ids in hexadecimal. Ids have 8 or 16 bytes, so those in base64 can be recognized by their padding."""
         texts = self.texts(field)
         if not numbers_of(pc.ends_with(texts, "=").fill_null(False)).any():
             return texts

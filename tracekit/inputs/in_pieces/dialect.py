@@ -67,7 +67,7 @@ class Dialect(ABC):
         return not self.is_table or (line.count(b'"') % 2 == 0 and b"\r" not in line.rstrip(b"\r\n"))
 
     def is_inert(self, line: bytes) -> bool:
-        """Whether a line that was not understood can be repeated without changing how its neighbours are read."""
+        """Whether a line that was not understood can be repeated without changing how its neighbors are read."""
         return re.search(rb'["{}]', line) is None
 
     def number(self, piece: Trace, reading: Reading, excerpt: Excerpt) -> Trace:

@@ -1,4 +1,8 @@
-"""The folder for compiled kernels. They are run as they are, so it must be safe from other users."""
+"""The folder for compiled kernels. They are run as they are, so it must be safe from other users.
+
+A file's name depends on the sources of the kernels and the translator, the argument types, the processor and LLVM's
+version. A file that is damaged or cannot be loaded is compiled again.
+"""
 
 from __future__ import annotations
 

@@ -254,7 +254,7 @@ class _Calls:
         )
 
     def unnamed_key(self) -> str | None:
-        """Finds the key by its behaviour: reads return what was written under the same value of this column."""
+        """Finds the key by its behavior: reads return what was written under the same value of this column."""
         log, shared, reads, writes = self.log, self.shared(), self.rows("read"), self.rows("write")
         value = log.named("argument") or max(reversed(shared), key=lambda p: len(log.labels(p, writes)), default="")
         given, got = self.bodies() or (value, value)

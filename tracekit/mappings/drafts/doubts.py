@@ -1,6 +1,9 @@
 """Tests a draft against its own log, and adds a question to each line that the log does not support.
 
 A real fault in the system affects a few lines. A wrong guess affects most of them, or leaves a pattern unexplained.
+
+The draft asks instead of repairing, because a real fault can leave the same signs. A question is an entry, not a
+comment, so that it cannot be overlooked: ``unsure`` withholds VIOLATED, and ``unread`` withholds HOLDS.
 """
 
 from __future__ import annotations

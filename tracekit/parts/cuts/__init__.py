@@ -1,4 +1,9 @@
-"""How each family of checks may be cut. Each file has a tuple ``CUTS``, in the order of preference."""
+"""How each family of checks may be cut. Each file has a tuple ``CUTS``, in the order of preference.
+
+Isolation levels and the models weaker than linearizability have no cut, because one order spans all keys.
+
+After adding a cut, compare it with the uncut analysis: ``python -m tests.parts.compare sample_traces/paxos*.parquet``.
+"""
 
 from __future__ import annotations
 

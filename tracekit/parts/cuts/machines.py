@@ -59,7 +59,7 @@ CUTS = (
     _of_logs("by zxid", ("zab.same-transaction",), label=by("zab.zxid", lambda piece: ~having(piece, "zab.zxid"))),
     _of_logs("by server", ("zab.log-order",), label=by_process),
     Cut("in one part, using only Zab's leaders", ("zab.one-leader",), lambda piece: piece.named("zab.lead"), ZAB),
-    # Neighbours in one log are compared with those in another, so no column keeps both together.
+    # Neighbors in one log are compared with those in another, so no column keeps both together.
     Cut(
         "in one part, using only Zab's logs", ("zab.*",), lambda piece: piece.named("zab.log", "zab.snapshot"), ZAB,
         needs_all_sends=True,

@@ -1,6 +1,6 @@
 """Cuts for the checks of snapshots. Windows keep the unfinished snapshots, and the last finished one.
 
-That one gives each process its colour, and shows which numbers have been used. A snapshot is kept with all messages
+That one gives each process its color, and shows which numbers have been used. A snapshot is kept with all messages
 that were in flight while it was taken.
 """
 
@@ -76,7 +76,7 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
     declares = having(trace, "snapshot.outgoing") & bool(len(old))
     sender, receiver = s.declared
     undeclared = ~isin(sent.sender * len(s.names) + sent.receiver, sender * len(s.names) + receiver)
-    # Colours below the first snapshot are taken for those of forgotten ones.
+    # Colors below the first snapshot are taken for those of forgotten ones.
     records = np.where(trace.named(RECORD), number, UNRECORDED)
     first = int(records.min(initial=UNRECORDED))
     skipped = (s.colors > 0) & (s.colors < first) & bool((window.new & (records == first)).any() and first < UNRECORDED)

@@ -1,4 +1,8 @@
-"""SQL's isolation levels, and what a database promises at each."""
+"""SQL's isolation levels, and what a database promises at each.
+
+A history claims what the database's manual promises, not what the level is called. PostgreSQL's repeatable read, for
+example, claims snapshot isolation. Otherwise documented behavior would be reported as a violation.
+"""
 
 from __future__ import annotations
 

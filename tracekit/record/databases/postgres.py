@@ -1,4 +1,8 @@
-"""A single PostgreSQL server with a fresh data folder."""
+"""A single PostgreSQL server with a fresh data folder.
+
+It is killed with SIGQUIT, because its backends are not tracekit's children and only the postmaster may end them. Under
+root it runs as ``nobody``, because the user ``postgres`` could write to a real installation.
+"""
 
 from __future__ import annotations
 

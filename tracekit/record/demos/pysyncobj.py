@@ -1,4 +1,7 @@
-"""In PySyncObj 0.3.10, a follower copies its leader's commit index even if it is lower. Later releases fix this."""
+"""In PySyncObj 0.3.10, a follower copies its leader's commit index even if it is lower. Later releases fix this.
+
+pip fetches both releases into the user's cache, because one environment cannot hold two.
+"""
 
 from __future__ import annotations
 

@@ -71,7 +71,7 @@ class Connection:
 
 
 def _cluster_refusal(error: Exception) -> Rejected | None:
-    """Recognises the replies with which a cluster's node declines a command. Newer redis-py strips their codes."""
+    """Recognizes the replies with which a cluster's node declines a command. Newer redis-py strips their codes."""
     codes = {"MovedError": "MOVED", "AskError": "ASK", "ClusterDownError": "CLUSTERDOWN", "TryAgainError": "TRYAGAIN"}
     reply = f"{codes.get(type(error).__name__, '')} {error}".strip()
     if re.fullmatch(r"(MOVED|ASK) \d+ \S*:\d+", reply):

@@ -1,4 +1,8 @@
-"""The answers to "why is this allowed?" that a page carries, for ``static/allowed.js``."""
+"""The answers to "why is this allowed?" that a page carries, for ``static/allowed.js``.
+
+They come from the code behind ``show --why``. Deriving them in the page would need a second implementation of every
+model.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ def explanations(result: Result, execution: Execution, articles: Sequence[Articl
 
 
 def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:
-    """Sorts rows by their distance from the nearest centre."""
+    """Sorts rows by their distance from the nearest center."""
     ordered = np.sort(centres)
     after = np.minimum(np.searchsorted(ordered, rows), len(ordered) - 1)
     distance = np.minimum(np.abs(rows - ordered[after]), np.abs(rows - ordered[np.maximum(after - 1, 0)]))

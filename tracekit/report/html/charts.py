@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 
 
 MAX_POINTS = 400
-"""Maximum points per colour, and steps per line."""
+"""Maximum points per color, and steps per line."""
 MAX_COLOURS = 8
 MAX_PROCESSES = 20
 MAX_PAIRS = 30
 MAX_BANDS = 100
 BAND_COLOURS = ("rgba(120, 120, 130, 0.2)", "rgba(215, 110, 40, 0.16)", "rgba(130, 90, 200, 0.16)")
 BAR_HEIGHT = 20
-"""Pixels per labelled row of a chart."""
+"""Pixels per labeled row of a chart."""
 SECONDS = {"tickformat": "~s", "ticksuffix": "s"}
 """The format of an axis in seconds: ``20ms``, ``1.5s``."""
 
@@ -63,7 +63,7 @@ def latency(execution: Execution) -> Figure | None:
             name = str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
-    figure = _over_time("How long operations took (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots))
+    figure = _over_time("Operation latency (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots))
     return figure.update_layout(shapes=_fault_bands(execution), showlegend=True)
 
 
@@ -81,7 +81,7 @@ def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
-    """A band for each of the longest faults, with one colour and one entry in the legend for each sort."""
+    """A band for each of the longest faults, with one color and one entry in the legend for each sort."""
     times = execution.derive(Times)
     spans = [
         (start, end, e.state) for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
@@ -115,7 +115,7 @@ def staleness(execution: Execution) -> Figure | None:
     if not len(begun):
         return None
     dots = _dots(execution, begun, behind / 1e9, "stale reads")
-    return _over_time("Stale reads: the minimum age of the value", times, [dots], SECONDS)
+    return _over_time("Minimum age of the value in each stale read", times, [dots], SECONDS)
 
 
 def messages(execution: Execution) -> Figure | None:
@@ -145,9 +145,12 @@ def messages(execution: Execution) -> Figure | None:
     }  # fmt: skip
     ticks = {"tickvals": list(range(len(busy))), "ticktext": labels, "showgrid": False, "zeroline": False}
     return _figure(
-        "Messages received, from row to column", [cells], xaxis=ticks, yaxis=ticks | {"autorange": "reversed"},
+        "Messages delivered, by sender (row) and receiver (column)",
+        [cells],
+        xaxis=ticks,
+        yaxis=ticks | {"autorange": "reversed"},
         height=max(320, 120 + BAR_HEIGHT * len(busy)),
-    )  # fmt: skip
+    )
 
 
 def progress(execution: Execution) -> Figure | None:

@@ -3,6 +3,9 @@
 *Stretches* are complete: they hold every event between two positions of a causal order, and therefore every chain of
 messages between two of their events. Between the stretches there are only *landmarks*: faults, phase changes, and
 evenly spaced events of each process, whose numbers give the event density at any scale.
+
+Stretches are not closed under their causal past, because the past of a late event is nearly the whole run. Relations
+within a stretch are exact. Between stretches, the page says that it cannot tell, and never "concurrent".
 """
 
 from __future__ import annotations

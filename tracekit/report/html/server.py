@@ -1,4 +1,7 @@
-"""Serves the report of a run of any size on localhost. The page fetches the events that are in view."""
+"""Serves the report of a run of any size on localhost. The page fetches the events that are in view.
+
+It listens only on 127.0.0.1, under a path that cannot be guessed.
+"""
 
 from __future__ import annotations
 

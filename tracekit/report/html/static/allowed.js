@@ -22,9 +22,9 @@ export function allowed({ events, explanations, command: commandFor }, event, ch
   const head = [el("h3", {}, wrong ? "This is not allowed" : why && !why.check ? "No explanation" : "Why is this allowed?"),
     el("p", {}, el("b", {}, traced(events.processes[events.process[event]]), ": ", traced(events.operation(event))))];
   const command = el("code", {}, commandFor("--why", event));
-  if (!why) return [...head, el("p", {}, "To stay small, this page has no explanation for this operation. For one, run ", command, ".")];
+  if (!why) return [...head, el("p", {}, "This operation's explanation was left out to keep the report small. To see it, run ", command, ".")];
   return [...head, ...why.sentences.map((sentence) => el("p", {}, traced(sentence))),
-    ...(why.order.length > 1 ? [el("p", {}, "They take effect in this order:"), el("ol", {}, why.order.map(([other, text, source]) => el("li", { class: other === why.subject && "subject" },
+    ...(why.order.length > 1 ? [el("p", {}, "The operations take effect in this order:"), el("ol", {}, why.order.map(([other, text, source]) => el("li", { class: other === why.subject && "subject" },
       button([traced(other.slice(0, other.lastIndexOf(":"))), " ", traced(text), " ", traced(source ?? other, "muted")], () => other === why.subject || choose(other), { class: "link" }))))] : []),
     why.finding ? el("p", {}, el("a", { href: `#${encodeURIComponent(why.finding)}` }, `Open the violation of ${why.check}`))
       : el("p", { class: "muted", title: why.assumes.join("; ") }, why.check ? [wrong ? "It violates " : "Allowed by ", why.check, "."] : [command, " searches further."])];

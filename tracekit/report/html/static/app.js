@@ -58,7 +58,7 @@ export function start(pictures) {
       } }));
     const runs = reports.length > 1 && el("select", { "aria-label": "Recording", onchange: (/** @type {any} */ event) => { location.hash = `#${reports[Number(event.target.value)].articles[0].id}`; } },
       reports.map((report, at) => el("option", { value: String(at) }, report.root.dataset.title || "")));
-    root.querySelector(".top")?.append(...[runs, status, field, button("◐", switchTheme, { class: "theme", "aria-label": "Light or dark", title: "light or dark (d)" })].filter((node) => node instanceof Node));
+    root.querySelector(".top")?.append(...[runs, status, field, button("◐", switchTheme, { class: "theme", "aria-label": "Switch between light and dark mode", title: "Switch between light and dark mode (d)" })].filter((node) => node instanceof Node));
   }
 
   document.addEventListener("keydown", (key) => press(key, current, switchTheme));

@@ -104,7 +104,7 @@ export function orderAxis(events, steps = []) {
   return new Axis("order", x, spread(x, fold(x, steps), steps));
 }
 
-/** Makes room on either side of each step, so that neighbouring steps can be told apart. @param {Float64Array} x @param {Fold[]} folds @param {number[]} steps */
+/** Makes room on either side of each step, so that neighboring steps can be told apart. @param {Float64Array} x @param {Fold[]} folds @param {number[]} steps */
 function spread(x, folds, steps) {
   const columns = [...new Set(steps.map((event) => x[event]))].sort((a, b) => a - b);
   if (columns.length < 2) return folds;

@@ -42,7 +42,7 @@ export function drawPhases(s, phases) {
   };
 }
 
-/** Draws locks and leases, one colour per lock. A band is pale if its end is unknown. @param {Scene} s @param {any[]} holdings @returns {() => void} draws the labels */
+/** Draws locks and leases, one color per lock. A band is pale if its end is unknown. @param {Scene} s @param {any[]} holdings @returns {() => void} draws the labels */
 export function drawHoldings(s, holdings) {
   const { pen, colours } = s;
   const x = (/** @type {number} */ place) => {
@@ -64,7 +64,7 @@ export function drawHoldings(s, holdings) {
       pen.fillStyle = colours.phase(colour.get(locks[lock[k]]) ?? 0);
       pen.fillRect(from, lane.top + 2, Math.max(1, to - from), lane.height - 4);
       painted[open[k]].set(lane, [lock[k], Math.max(from + 1, to)]);
-      if (lane.height >= 15 && to - from >= 34) named.push([open[k] ? `got ${locks[lock[k]]}, end unknown` : `holds ${locks[lock[k]]}`, from, to, lane]);
+      if (lane.height >= 15 && to - from >= 34) named.push([open[k] ? `acquired ${locks[lock[k]]}, end unknown` : `holds ${locks[lock[k]]}`, from, to, lane]);
     }
   }
   pen.globalAlpha = 1;

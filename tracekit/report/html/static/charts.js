@@ -30,7 +30,7 @@ function plotly() {
 }
 
 /**
- * Redraws all charts in the theme's colours.
+ * Redraws all charts in the theme's colors.
  * @param {string} packed see `charts.py` @param {HTMLElement} root @param {import("./theme.js").Theme} theme @param {(event: string) => void} open called when a point is clicked
  */
 export async function drawCharts(packed, root, theme, open) {

@@ -13,7 +13,7 @@ import { storyMessages } from "./story.js";
  * @typedef {{event: number, number: number, label: string, wrong: boolean, cause: boolean, message: [number, number] | null}} Step
  * @typedef {{pen: CanvasRenderingContext2D, events: Events, lanes: Lane[], lane: Map<number, Lane>, left: number, right: number,
  *   height: number, from: number, to: number, x: (event: number) => number, at: (value: number) => number,
- *   spans: Map<number, [number, number]>, colours: import("./theme.js").Theme, labels: Labels, story: Step[],
+ *   spans: Map<number, [number, number]>, colors: import("./theme.js").Theme, labels: Labels, story: Step[],
  *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, gaps: import("./gaps.js").Gap[],
  *   drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
  *   drawn: the events of a lane that are drawn one by one. Drawing adds the symbols that it uses to `legend`, and the operations to `bars`.
@@ -223,7 +223,7 @@ export function drawEvents(s, shown) {
 /** Labels events, each with a stem that points at its event. @param {Scene} s @param {[number, Lane][]} named */
 function nameEvents(s, named) {
   const { pen, colours, events } = s;
-  // Local actions are more informative than messages, so they are labelled first.
+  // Local actions are more informative than messages, so they are labeled first.
   named.sort(([a], [b]) => Number(isMessage(events, a)) - Number(isMessage(events, b)));
   pen.font = `10.5px ${colours.sans}`;
   for (const [event, lane] of named) {

@@ -4,19 +4,19 @@
 import { button, el } from "./dom.js";
 
 const KEYS = [
-  ["n  p", "next, previous finding"],
-  ["←  →", "steps of the story"],
+  ["n  p", "go to the next or previous finding"],
+  ["←  →", "step through the story"],
   ["/", "find events: n1 vote, term=2, before(n1:27), after(…), concurrent(…), motif(request), motif(broadcast), motif(gather)"],
-  ["Enter", "in the story: select an event; with Shift a second one"],
-  ["Shift + arrows", "select the next event, or one of another process"],
-  ["+  −", "zoom; also wheel and pinch"],
-  [",  .", "move left, right"],
-  ["f  w", "show the story, the whole run"],
-  ["t", "axis: order, time"],
-  ["x", "a cut: a state in which the run may have been"],
-  ["d", "light or dark"],
-  ["Esc", "select nothing"],
-  ["?", "this list"],
+  ["Enter", "select an event in the story; hold Shift to select a second one"],
+  ["Shift + arrows", "select a neighboring event, in the same process or another one"],
+  ["+  −", "zoom in or out (you can also scroll or pinch)"],
+  [",  .", "pan left or right"],
+  ["f  w", "zoom to the story or to the whole run"],
+  ["t", "switch the axis between order and time"],
+  ["x", "show or hide a cut (a global state of the run)"],
+  ["d", "switch between light and dark mode"],
+  ["Esc", "clear the selection"],
+  ["?", "show this list"],
 ];
 /** @type {Record<string, [number, number]>} */
 const WALKS = { ArrowRight: [1, 0], ArrowLeft: [-1, 0], ArrowDown: [0, 1], ArrowUp: [0, -1] };

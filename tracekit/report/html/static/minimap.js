@@ -16,7 +16,7 @@ export class Minimap {
     this.run = run;
     this.viewport = viewport;
     this.canvas = /** @type {HTMLCanvasElement} */ (el("canvas", { "aria-hidden": "true",
-      title: "The whole run. Bars: events. Colours: leaders. Grey: faults. ×: crashes. ▼: findings. Drag to go there." }));
+      title: "An overview of the whole run. Bars count events, colors show leaders, and gray marks faults. × is a crash, and ▼ is a finding. Drag to move the view." }));
     this.root = el("div", { class: "minimap" }, this.canvas);
     this.caption = el("p", { class: "muted" }, "whole run", el("br"), run.time.unit && timeText(run.time.end, run.time.unit, run.time.end / 30));
     this.back = document.createElement("canvas");
@@ -44,7 +44,7 @@ export class Minimap {
       else if (this.brush !== null) this.#go(Math.min(this.brush, event.offsetX), Math.max(this.brush, event.offsetX));
     });
     this.canvas.addEventListener("pointerup", (event) => {
-      if (grip === null && this.brush !== null && Math.abs(event.offsetX - (this.brush ?? 0)) < 4) { // a click centres the view there
+      if (grip === null && this.brush !== null && Math.abs(event.offsetX - (this.brush ?? 0)) < 4) { // a click centers the view there
         const half = Math.min((this.#window()[1] - this.#window()[0]) / 2, 0.04 * this.canvas.clientWidth);
         this.#go(event.offsetX - half, event.offsetX + half);
       }

@@ -5,7 +5,7 @@ import { el, number, plural, shortened } from "./dom.js";
 
 /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {string} served how to load more events; empty without a server */
 export function note({ events, partial, faults, show }, viewport, served) {
-  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length)), " Drag the line to move the cut; Shift moves all of it."];
+  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length)), " Drag the line to move the cut. Hold Shift to move the whole line."];
   const [first, last] = viewport.seen();
   const total = events.place(events.count);
   /** @type {any[]} */
@@ -21,7 +21,7 @@ export function note({ events, partial, faults, show }, viewport, served) {
 
 /** @param {ReturnType<typeof import("./cut.js").crossing>} crossing @param {boolean} partly whether the page lacks messages */
 function cutNote({ inFlight, impossible, lost }, partly) {
-  if (impossible.length) return `This cut is inconsistent: ${plural(impossible.length, "message")} received, but not sent yet.`;
+  if (impossible.length) return `This cut is inconsistent: ${plural(impossible.length, "message")} received but not yet sent.`;
   const between = `${plural(inFlight.length + lost, "message")} in flight${lost ? ` or lost (${number(lost)} never received)` : ""}.`;
-  return partly ? `No message in this page contradicts this cut: at least ${between}` : `The run may have been in this state: ${between}`;
+  return partly ? `No message in this report contradicts this cut, which has at least ${between}` : `The run may have been in this state, with ${between}`;
 }

@@ -17,11 +17,11 @@ export function record(run, event, { cone: chosen, second }) {
     el("p", { class: "muted" }, events.marks.untimed.has(event) ? "no time recorded" : time.unit && `${timeText(events.time[event], time.unit)} from the start`),
     marks(events, event),
     around && el("p", { class: "relations" }, el("b", { class: "past" }, `◀ ${least}${number(around.past)} before`), " · ",
-      el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length && !run.partial.length ? "concurrent" : "of other processes: no message orders them"}`),
+      el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length && !run.partial.length ? "concurrent" : "in other processes, not ordered by any message"}`),
     chosen && second >= 0 && second !== chosen.event && between(run, chosen, second),
     el("dl", { class: "fields" }, rows.map(([name, value]) => [el("dt", {}, traced(name)), el("dd", {}, traced(value), " ", inUnits(name, value))])),
-    omitted.length > 0 && el("p", { class: "muted" }, `Not in this page, to keep it small: ${omitted.join(", ")}. `,
-      el("code", {}, run.command("--around", event)), " has them."));
+    omitted.length > 0 && el("p", { class: "muted" }, `Left out to keep the report small: ${omitted.join(", ")}. `,
+      el("code", {}, run.command("--around", event)), " shows them."));
 }
 
 /** Formats nanoseconds for reading. Values beyond ten years are shown as a date. @param {string} name @param {string} value */
@@ -33,8 +33,8 @@ function inUnits(name, value) {
 
 /** @param {import("./events.js").Events} events @param {number} event */
 function marks({ marks: { lost, unsent, ambiguous, unordered } }, event) {
-  const notes = [lost.has(event) && "received nowhere in this recording", unsent.has(event) && "sent nowhere in this recording",
-    ambiguous.has(event) && "several processes sent a message of this id", unordered.has(event) && "what happened before it elsewhere is not known"];
+  const notes = [lost.has(event) && "no receive of this message is recorded", unsent.has(event) && "no send of this message is recorded",
+    ambiguous.has(event) && "several processes sent a message with this id", unordered.has(event) && "it is unknown which events of other processes happened before it"];
   return notes.filter(Boolean).map((text) => el("p", { class: "mark-text" }, text));
 }
 
@@ -43,11 +43,11 @@ function between({ events, partial }, chosen, second) {
   const how = relation(events, chosen, second);
   const [first, last] = how === "past" ? [second, chosen.event] : [chosen.event, second];
   const [a, b] = [traced(events.name(first), "id"), traced(events.name(last), "id")];
-  if (how === "unknown") return el("p", { class: "between" }, "This page cannot tell whether messages order ", a, " and ", b, ": it lacks some of those between them.");
-  if (how === "concurrent" && (!events.sent.length || partial.length)) return el("p", { class: "between" }, partial.length ? "No message in this page orders " : "No message orders ", a, " and ", b, ".");
-  if (how === "concurrent") return el("p", { class: "between" }, a, " and ", b, " are concurrent: neither can have known of the other.");
+  if (how === "unknown") return el("p", { class: "between" }, "This report cannot tell whether messages order ", a, " and ", b, ", because it does not include all the messages between them.");
+  if (how === "concurrent" && (!events.sent.length || partial.length)) return el("p", { class: "between" }, partial.length ? "No message in this report orders " : "No message orders ", a, " and ", b, ".");
+  if (how === "concurrent") return el("p", { class: "between" }, a, " and ", b, " are concurrent, so neither could have influenced the other.");
   const chain = path(events, first, last) || [];
-  return el("div", { class: "between" }, el("p", {}, a, " happens before ", b, chain.length ? ":" : ": both are events of one process."),
+  return el("div", { class: "between" }, el("p", {}, a, " happens before ", b, chain.length ? ":" : ", because both are in the same process."),
     el("ol", {}, chain.map((k) => el("li", {}, traced(events.name(events.sent[k]), "id"), " → ", traced(events.name(events.received[k]), "id"), " ",
       traced(events.words(events.received[k]))))));
 }

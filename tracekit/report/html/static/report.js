@@ -67,16 +67,16 @@ export class Report {
     this.picture = el("section", { class: "moment" });
     this.note = el("span", { class: "muted note" });
     this.lanes = /** @type {HTMLInputElement} */ (el("input", { placeholder: "lanes: n2 n* [c*]", "aria-label": "Lanes", spellcheck: "false", onchange: () => this.#arrange(),
-      title: "Which lanes, from the top. n2 *: n2 first. -admin: all but admin. [c*]: one lane for all of these." }));
+      title: "Choose and order the lanes. 'n2 *' puts n2 first, '-admin' hides admin, and '[c*]' merges all matching processes into one lane." }));
     const name = () => this.article.id.replaceAll("/", "-");
     this.tools = el("div", { class: "tools", role: "toolbar", "aria-label": "Picture" },
-      button("order", () => this.setAxis("order"), { "data-axis": "order", title: "equal steps, causes left of their effects (t)" }),
-      button("time", () => this.setAxis("time"), { "data-axis": "time", title: `by ${data.time.label} (t)` }),
-      button("fit", () => this.viewport?.fit(), { title: "the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "all of it (w)" }),
-      button("cut", () => this.toggleCut(), { title: "a global state: how far each process has come (x)" }),
-      this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "save the lanes" }),
-      button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "save the lanes" }),
-      button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "those in view, as a trace for tracekit" }), this.note);
+      button("order", () => this.setAxis("order"), { "data-axis": "order", title: "Space events evenly, with causes to the left of their effects (t)" }),
+      button("time", () => this.setAxis("time"), { "data-axis": "time", title: `Place events by ${data.time.label} (t)` }),
+      button("fit", () => this.viewport?.fit(), { title: "Zoom to the story (f)" }), button("whole run", () => this.viewport?.whole(), { title: "Zoom out to the whole run (w)" }),
+      button("cut", () => this.toggleCut(), { title: "Show a global state as a line across the lanes (x)" }),
+      this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "Save the diagram as an image" }),
+      button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
+      button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
     this.tabs = el("div", { class: "tabs" });
     this.legend = el("div", {});
     this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend, this.tools);
@@ -317,7 +317,7 @@ export class Report {
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Point at an event to see what was recorded. Click it to see its past and future.",
+      this.details.replaceChildren(shown >= 0 ? record(run, shown, this) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
         run.explanations.size > 0 && " Click an operation to see why it is allowed."));
     }
   }
@@ -392,7 +392,7 @@ export class Report {
       viewport.all = !viewport.all;
       this.#arrange();
     };
-    const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load single events";
+    const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load individual events";
     this.note.replaceChildren(...note(run, viewport, this.served ? served : ""),
       ...(hidden || viewport.all ? [" · ", button(viewport.all ? "fewer processes" : plural(hidden, "more process"), toggle, { class: "link" })] : []));
   }
@@ -422,7 +422,7 @@ export class Report {
       viewport.reveal(this.hit, true);
       this.point(this.hit);
     }
-    const among = run.events.part ? ` among the ${number(run.events.count)} in this page` : "";
+    const among = run.events.part ? ` among the ${number(run.events.count)} in this report` : "";
     return (found.length ? `${number(found.indexOf(this.hit) + 1)} of ${plural(found.length, "event")}` : "no event") + among;
   }
 

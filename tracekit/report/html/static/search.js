@@ -40,7 +40,7 @@ function testOf(events, part) {
     const centre = events.find(causal[2].trim());
     const around = centre < 0 ? null : cone(events, centre);
     const wanted = RELATIONS[/** @type {"before"} */ (causal[1])];
-    return around ? (event) => relation(events, around, event) === wanted : `${events.part ? "this page has" : "there is"} no event ${causal[2]}`;
+    return around ? (event) => relation(events, around, event) === wanted : `${events.part ? "this report has" : "there is"} no event ${causal[2]}`;
   }
   const named = events.find(part);
   if (named >= 0) return (event) => event === named;
@@ -49,8 +49,8 @@ function testOf(events, part) {
   const equation = /^([\w.]+)=(.*)$/.exec(part);
   if (equation) {
     const fields = [...events.fields.values()].filter(({ name }) => name === equation[1] || name.endsWith(`.${equation[1]}`));
-    if (!fields.length && events.packed.omitted.length) return `this page has no field ${equation[1]}`;
-    return fields.length ? (event) => fields.some((field) => field.at(event) === equation[2]) : `nothing is recorded as ${equation[1]}`;
+    if (!fields.length && events.packed.omitted.length) return `this report has no field ${equation[1]}`;
+    return fields.length ? (event) => fields.some((field) => field.at(event) === equation[2]) : `there is no field ${equation[1]}`;
   }
   const kind = KINDS.indexOf(part);
   if (kind >= 0) return (event) => events.kind[event] === kind;

@@ -1,12 +1,12 @@
 // @ts-check
-// The current theme's colours from the style sheet, for drawing on a canvas.
+// The current theme's colors from the style sheet, for drawing on a canvas.
 
 const NAMES = ["ink", "muted", "line", "line-strong", "panel", "sunken", "violated", "unknown", "holds", "cause", "focus", "select", "past", "future", "fault",
   "pink", "sky", "amber", "green", "olive", "indigo"];
 const GOLDEN = (Math.sqrt(5) - 1) / 2;
 
 /**
- * The colour of a term, in both themes. Golden-ratio steps never repeat a hue, and keep neighbours far apart.
+ * The color of a term, in both themes. Golden-ratio steps never repeat a hue, and keep neighbors far apart.
  * Hues nearly repeat after 5, 8 and 13 steps, so lightness has a period of 3. Red is reserved for violations.
  * @param {number} number
  */

@@ -114,7 +114,7 @@ export class Viewport {
     this.broken = broken;
     this.current = -1;
     this.canvas.setAttribute("aria-label", story.length
-      ? `Lanes of the processes with ${story.length} numbered steps, told in the list beside them` : "Lanes of the processes over the run");
+      ? `One lane per process, with ${story.length} numbered steps that the adjacent list describes` : "One lane per process, showing the events of the run");
   }
 
   /** @param {import("./order.js").Cone | null} cone @param {number} second */
@@ -169,7 +169,7 @@ export class Viewport {
     return this.show(Math.min(from - margin, ...near.map((x) => x - margin / 2)), to + margin);
   }
 
-  /** Shows an event with its neighbours. @param {number} event */
+  /** Shows an event with its neighbors. @param {number} event */
   around(event) {
     const { reach } = this.axis;
     this.show(reach[Math.max(0, event - 40)], reach[Math.min(reach.length - 1, event + 40)]);

@@ -26,7 +26,7 @@ export function draw({ operations, ties }, data) {
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
   const scale = Math.max(0.62, Math.min(1, width / wide));
   return el("figure", { class: "leading", "data-tab": "Order of operations" },
-    el("figcaption", {}, "What must happen before what", el("span", {}, "An arrow leads from an operation to one that must follow it.", cyclic.length > 0 && " The bold arrows form a cycle, so no order fits them all.")),
+    el("figcaption", {}, "What must happen before what", el("span", {}, "Each arrow points from an operation to one that must follow it.", cyclic.length > 0 && " The bold arrows form a cycle, so no order can satisfy them all.")),
     svg("svg", { class: "operations ties", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
       rows.map(([event]) => svg("text", { class: "name", x: 4, y: boxes[event].y + 4 }, shortened(client(event), 14))),
       ties.map((tie) => {
@@ -75,7 +75,7 @@ function passesThrough(from, to, bend, boxes) {
     boxes.some((box) => Math.abs(along(t, from.x, x, to.x) - box.x) < box.half + 8 && Math.abs(along(t, from.y, y, to.y) - box.y) < HALF + 6));
 }
 
-/** Where the line from a box's centre to a point leaves the box. @param {Box} box @param {number} x @param {number} y */
+/** Where the line from a box's center to a point leaves the box. @param {Box} box @param {number} x @param {number} y */
 function rim(box, x, y) {
   const share = Math.min((box.half + 2) / Math.abs(x - box.x), ((box.tall ?? HALF) + 2) / Math.abs(y - box.y));
   return [box.x + share * (x - box.x), box.y + share * (y - box.y)];

@@ -9,6 +9,6 @@ export function draw({ cut, snapshot, markers }, { setCut, events }) {
   const between = inFlight.length + lost;
   return el("figure", { class: "leading" }, el("figcaption", {}, "Snapshot ", traced(snapshot), el("span", {},
     `The blue line joins the ${plural(Object.keys(cut).length, "recorded state")}. Everything to its left is in the snapshot. `,
-    impossible.length > 0 ? el("b", { class: "violated" }, `It includes the receipt of ${plural(impossible.length, "message")} without the send, so no run was ever in this state.`)
+    impossible.length > 0 ? el("b", { class: "violated" }, `It shows ${plural(impossible.length, "message")} as received but not yet sent, so the system was never in this state.`)
       : `${events.part ? "At least " : ""}${plural(between, "message")} ${between === 1 ? "was" : "were"} in flight${lost ? " or lost" : ""}.`)));
 }

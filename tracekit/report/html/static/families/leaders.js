@@ -11,7 +11,7 @@ import { el, number, plural, shortened, svg, timeText, traced, widthOf } from ".
  */
 
 const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 6];
-const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "to the end of the recording"]]);
+const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped down", "until it stepped down"], ["still leading", "until the end of the recording"]]);
 
 /** @param {Moment} moment @param {{width: number, theme: any, reveal: (event: string) => void}} data */
 export function draw(moment, { width, theme, reveal }) {
@@ -46,8 +46,8 @@ export function draw(moment, { width, theme, reveal }) {
   const changes = all.flatMap(({ bars }) => bars).filter(({ kind }) => kind !== "fault").sort((a, b) => a.start - b.start || a.end - b.end);
   const lines = (/** @type {Bar[]} */ some) => el("table", { class: "changes" }, some.map((bar) => el("tr", { onclick: () => reveal(bar.from) },
     el("td", { class: "muted" }, unit ? timeText(bar.start, unit, Math.min(1e7, last / 300), last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
-  const notes = [unit ? "Time runs to the right." : "Events are in causal order, because not all of them have a time.", "Click a bar to see its events.",
-    last < moment.last && `The run has too many changes of leader to draw, so this is only its first ${((100 * last) / moment.last).toPrecision(2)}%.`,
+  const notes = [unit ? "Time runs to the right." : "Events are in causal order, because some have no timestamp.", "Click a bar to see its events.",
+    last < moment.last && `The run has too many changes of leader to draw, so this shows only its first ${((100 * last) / moment.last).toPrecision(2)}%.`,
     groups > MAX_GROUPS && `The first ${MAX_GROUPS} of ${number(groups)} groups are shown.`, rows.length < all.length && `${plural(all.length - rows.length, "more leader")} did not fit.`];
   return el("figure", { class: "leading", "data-tab": "Leaders" }, el("figcaption", {}, "Who led when", el("span", {}, notes.filter(Boolean).join(" "))),
     svg("svg", { class: "operations leaders", width, height: height + 4 },

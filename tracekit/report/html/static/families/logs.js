@@ -1,5 +1,5 @@
 // @ts-check
-// Raft: every server's log at the chosen step, coloured by term.
+// Raft: every server's log at the chosen step, colored by term.
 
 import { el, traced } from "../dom.js";
 

@@ -66,7 +66,7 @@ export function draw(given, data) {
   const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls
   return el("figure", { class: "leading", "data-tab": "History" },
     el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture,
-    legend(symbols, { open: "not ended yet", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) }));
+    legend(symbols, { open: "still open", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) }));
 }
 
 /** Counts times from the first one. Nanoseconds since 1970 arrive as strings, because a double cannot tell them apart. @param {Moment} moment @returns {Moment} */

@@ -17,7 +17,7 @@ export function draw(moment, data) {
   const state = (/** @type {Node[]} */ nodes) => nodes.map(({ rank, status, next, holds }) => [rank, status, next, holds]).join();
   const before = moment.steps.slice(0, now).findLastIndex((nodes) => nodes.length >= moment.steps[now].length && state(nodes) !== state(moment.steps[now]));
   return el("figure", { class: "leading" },
-    el("figcaption", {}, "The ring", el("span", {}, `Each node is named by its host and its position. Arrows point to each node's successor${moment.key ? ", and a tag marks each copy of the key" : ""}.`)),
+    el("figcaption", {}, "The ring", el("span", {}, `Each node is labeled with its host and position. Arrows point to each node's successor${moment.key ? ", and a tag marks each copy of the key" : ""}.`)),
     el("div", { class: "rings" }, [before, now].filter((step) => step >= 0).map((step) => ring(moment, step, data))));
 }
 

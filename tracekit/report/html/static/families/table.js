@@ -1,5 +1,5 @@
 // @ts-check
-// A table of what each process did, such as its votes and decisions. Equal values have the same colour.
+// A table of what each process did, such as its votes and decisions. Equal values have the same color.
 
 import { badge } from "../badge.js";
 import { el, traced } from "../dom.js";

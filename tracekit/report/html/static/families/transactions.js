@@ -24,7 +24,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
   const scale = Math.max(0.62, Math.min(1, width / wide));
   return el("figure", { class: "leading", "data-tab": "Transactions" },
     el("figcaption", {}, edges.length ? "Which transaction must come before which" : "The transactions",
-      el("span", {}, edges.length > 0 && "The bold arrows form a cycle, so no order fits them all.")),
+      el("span", {}, edges.length > 0 && "The bold arrows form a cycle, so no order can satisfy them all.")),
     svg("svg", { class: "operations ties transactions", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
       edges.map((edge, k) => {
         const opposed = edges.some((other) => other.from === edge.to && other.to === edge.from);

@@ -31,7 +31,7 @@ export function draw({ title, took, spans, others }, { width, choose }) {
   const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
   const height = TOP + ROW * spans.length + 4;
   const notes = ["These are the spans that the request waited for (its critical path).",
-    spans.length > 1 && `${most.name} took the most time itself: ${duration(most.own)}.`, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
+    spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
   return el("figure", { class: "leading", "data-tab": "Critical path" }, el("figcaption", {}, traced(title), el("span", {}, traced(notes.filter(Boolean).join(" ")))),
     svg("svg", { width, height, class: "operations" },
       ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
