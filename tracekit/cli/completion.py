@@ -62,5 +62,6 @@ def pages() -> Iterable[str]:
     from tracekit.pages.manual import manual
     from tracekit.protocols import protocols
 
-    named = [*checks(), *protocols(), *formats(), *models(), "mapping", "monitor", "errors", *manual()]
-    return [*named, *pages("anomalies"), *pages("errors")]
+    named = [*checks(), *protocols(), *formats(), *models(), *manual(), *(name.rpartition("/")[2] for name in manual())]
+    chapters = (name.removeprefix("learn/") for name in manual())
+    return dict.fromkeys([*named, *chapters, *pages("anomalies"), *pages("errors")])

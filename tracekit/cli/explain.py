@@ -3,105 +3,150 @@
 from __future__ import annotations
 
 import re
+import sys
 import textwrap
-from collections.abc import Iterable
 
 import click
 
 from tracekit.base import shell
 from tracekit.cli import completion
 from tracekit.cli.list_ import NATIVE
+from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError, nearest
+from tracekit.pages import page_file, pages
+from tracekit.pages.manual import contents, find_pages, linked_pages, manual, read_page
+
+INDENT = "    "
+OTHER_TOPICS = {
+    "raft.log-matching": "A check, from tracekit list checks. The family's name is optional.",
+    "stale-read": "An anomaly",
+    "TK201": "An error code",
+    "jepsen-edn": "A format, from tracekit list formats",
+    "kv": "A model, from tracekit list models",
+    "raft": "A protocol, from tracekit list protocols",
+}
 
 
 @click.command(
-    short_help="The page of a check, a format, a protocol, a model or an error; a tour.",
+    short_help="Show a page of the manual, or explain a check, anomaly or error.",
     epilog="""\b
 Examples:
+  tracekit explain
+  tracekit explain verdicts
   tracekit explain raft.commit-current-term
-  tracekit explain raft
   tracekit explain stale-read
-  tracekit explain tour
-  tracekit explain mapping
-  tracekit explain manual""",
+  tracekit explain TK201
+  tracekit explain tour""",
 )
-@click.argument("name", shell_complete=completion.offer(completion.pages))
-def command(name: str) -> None:
-    """The page of a check, a format, a protocol, a model, or the code of an error or an anomaly.
+@click.argument("name", required=False, shell_complete=completion.offer(completion.pages))
+def command(name: str | None) -> None:
+    """Show a page of the manual, or explain a check, anomaly, error code, format, model or protocol.
 
-    A check may be named without its family: log-matching. tour is a guided tour of the theory of distributed systems,
-    by runs that keep its rules and runs that break them. manual lists the guides, which open by their names.
+    Without NAME, list the topics. Pages are formatted on a terminal, and printed as Markdown to a pipe or a file.
     """
+    if name is None:
+        click.echo(_topics())
+        return
+    group = name.partition(".")[0]  # a user's own check, such as monitor.one_leader, has no page of its own
+    namesakes = find_pages(group if group in ("mapping", "monitor", "errors") else name)
+    if entry := _entry(name):
+        text, _, next_step = entry.rpartition("\n")
+        hints = (f"see also: {shell.command('explain', page)}" for page in namesakes)
+        click.echo("\n".join([text, *hints, next_step]) if namesakes else entry)
+    elif namesakes:
+        click.echo(_manual_page(namesakes[0]))
+    else:
+        raise TracekitError(
+            "TK303",
+            f"unknown topic {name}",
+            near=nearest(name, completion.pages(), 5),
+            help="tracekit explain lists the topics",
+        )
+
+
+def _topics() -> str:
+    sections = {
+        title: {_shortest_name(page): label for page, label in listed.items()} for title, listed in contents().items()
+    }
+    lines = ["Open a topic with tracekit explain NAME."]
+    for title, topics in (sections | {"Also by name, for example": OTHER_TOPICS}).items():
+        lines += ["", style(title, "name"), *(f"  {name:<20}{label}" for name, label in topics.items())]
+    return "\n".join(lines)
+
+
+def _shortest_name(page: str) -> str:
+    """The shortest end of a page's full name that opens this page."""
+    parts = page.split("/")
+    endings = ("/".join(parts[start:]) for start in reversed(range(len(parts))))
+    return next((name for name in endings if find_pages(name)[0] == page and not _entry(name)), page)
+
+
+def _manual_page(name: str) -> str:
+    text = read_page(name)
+    linked = linked_pages(text, manual()[name])
+    if not linked or not sys.stdout.isatty():
+        return _formatted(text)
+    related = textwrap.fill(", ".join(map(_shortest_name, linked)), width() - len(INDENT), break_on_hyphens=False)
+    return f"{_formatted(text)}\n{_section('Pages linked above (tracekit explain NAME)', related)}".rstrip()
+
+
+def _formatted(markdown: str, indent: str = "") -> str:
+    if not sys.stdout.isatty():
+        return markdown
+    from tracekit.report.markdown import render
+
+    return render(markdown, width() - len(indent))
+
+
+def _entry(name: str) -> str | None:
+    """Explains a name that tracekit defines. None if it defines no such name."""
     from tracekit.history.models.choice import models
-    from tracekit.pages import pages
-    from tracekit.pages.manual import find_page
     from tracekit.protocols import protocols
     from tracekit.registry import checks, formats
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():
-        click.echo(_check_page(name))
-    elif (topic := name.partition(".")[0]) in ("mapping", "monitor", "errors") and (page := find_page(topic)):
-        click.echo(page.read_text("utf-8").rstrip())
-    elif name.upper() in pages("errors"):
-        click.echo(f"{name.upper()}: {pages('errors')[name.upper()].summary}")
-    elif name in models():  # a workload may be named after the anomaly that it looks for, or after a check
+        return _check_page(name)
+    if name.upper() in pages("errors"):
+        return _formatted(f"{name.upper()}: {pages('errors')[name.upper()].summary}")
+    if name in models():  # a workload may be named after the anomaly that it looks for, or after a check
         anomaly = pages("anomalies").get(name)
-        namesakes = _section("The anomaly", anomaly.summary if anomaly else "")
+        namesakes = _section("The anomaly", _formatted(anomaly.summary, INDENT) if anomaly else "")
         namesakes += _section("The check", "\n".join(shell.command("explain", check) for check in short))
-        click.echo(_model_page(name, namesakes))
-    elif name in pages("anomalies"):
+        return _model_page(name, namesakes)
+    if name in pages("anomalies"):
         text = pages("anomalies")[name].summary
-        click.echo(f"{name}: {text}\n" + _next("explain", re.findall("`(.*?)`", text)[-1]))
-    elif name in protocols():
-        click.echo(_protocol_page(name))
-    elif name in formats():
+        return _formatted(f"{name}: {text}") + "\n" + _next("explain", re.findall("`(.*?)`", text)[-1])
+    if name in protocols():
+        return _protocol_page(name)
+    if name in formats():
         entry = formats()[name]
-        click.echo(
-            f"{entry.name}: {entry.summary}\n"
-            + _section("Example", entry.example)
-            + _next("analyze", "FILE", "--from", name)
-        )
-    elif name == NATIVE["name"]:
-        click.echo(f"{name}: {NATIVE['summary']}\n\nnext: tracekit analyze FILE")
-    elif len(short) == 1:
-        click.echo(_check_page(short[0]))
-    elif any(check.family == name for check in checks().values()):
-        click.echo(_family_page(name))
-    elif page := find_page(name):
-        click.echo(re.sub(r"\A<!--.*?-->", "", page.read_text("utf-8")).strip())
-    else:
-        raise _unknown(name, completion.pages())
-
-
-def _unknown(name: str, known: Iterable[str]) -> TracekitError:
-    near = nearest(name, known, 5)
-    return TracekitError(
-        "TK303",
-        f"nothing is named {name}",
-        near=near,
-        help="tracekit list checks, formats, protocols or models shows all names",
-    )
+        example = _section("Example", entry.example)
+        return f"{name}: {entry.summary}\n{example}{_next('analyze', 'FILE', '--from', name)}"
+    if name == NATIVE["name"]:
+        return f"{name}: {NATIVE['summary']}\n{_next('analyze', 'FILE')}"
+    if len(short) == 1:
+        return _check_page(short[0])
+    return _family_page(name) if any(check.family == name for check in checks().values()) else None
 
 
 def _family_page(family: str) -> str:
-    from tracekit.pages import page_file
     from tracekit.registry import checks
 
     path = page_file(family)
-    introduction = path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else f"{family}\n"
+    introduction = path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else family
     members = [check for check in checks().values() if check.family == family]
-    listing = "".join(_section(check.name, check.summary) for check in members)
-    return introduction + listing + _next("explain", members[0].name)
+    listing = "".join(_section(check.name, _formatted(check.summary, INDENT)) for check in members)
+    return _formatted(introduction.rstrip()) + "\n" + listing + _next("explain", members[0].name)
 
 
 def _check_page(name: str) -> str:
     from tracekit.registry import checks
 
     entry = checks()[name]
-    parts = [f"{name}: {entry.summary}\n"]
-    parts += [_section(heading, text) for heading, text in entry.page.items()]
-    return "".join(parts) + _next("analyze", "TRACE", "--check", name)
+    parts = {title: text if title == "Example" else _formatted(text, INDENT) for title, text in entry.page.items()}
+    sections = "".join(_section(title, text) for title, text in parts.items())
+    return _formatted(f"{name}: {entry.summary}") + "\n" + sections + _next("analyze", "TRACE", "--check", name)
 
 
 def _next(*words: str) -> str:
@@ -109,7 +154,7 @@ def _next(*words: str) -> str:
 
 
 def _section(heading: str, text: str) -> str:
-    return f"\n{heading}\n{textwrap.indent(text.rstrip(), '    ')}\n" if text else ""
+    return f"\n{style(heading, 'name')}\n{textwrap.indent(text.rstrip(), INDENT)}\n" if text else ""
 
 
 def _model_page(name: str, namesakes: str) -> str:

@@ -7,22 +7,33 @@ from typing import Any
 import click
 
 from tracekit.cli.encoding import write_for_programs
+from tracekit.cli.text import style
 
-NATIVE = {"name": "parquet", "summary": "the native trace (tracekit explain trace-format)", "example": ""}
+NATIVE = {"name": "parquet", "summary": "tracekit's own trace format (tracekit explain trace-format)", "example": ""}
 """The native format has no module in `tracekit.formats`."""
 
 
 @click.command(
-    short_help="List checks, formats, protocols, models and samples.",
+    short_help="List the checks, formats, protocols, models or samples.",
     epilog="""\b
 Examples:
   tracekit list checks
   tracekit list protocols --format json""",
 )
 @click.argument("what", type=click.Choice(["checks", "formats", "protocols", "models", "samples"]))
-@click.option("--format", "output", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@click.option(
+    "--format",
+    "output",
+    type=click.Choice(["text", "json"]),
+    default="text",
+    show_default=True,
+    help="Print a list for people, or JSON for programs.",
+)
 def command(what: str, output: str) -> None:
-    """List checks, formats, protocols, models and sample traces."""
+    """List the checks, input formats, protocols, models or sample traces.
+
+    Other commands accept a sample's name in place of a file.
+    """
     from tracekit.base.words import as_json
 
     entries = _LISTS[what]()
@@ -30,15 +41,32 @@ def command(what: str, output: str) -> None:
         write_for_programs()
         click.echo(as_json(entries))
         return
+    for title, group in _groups(what, entries).items():
+        if title:
+            click.echo(style(title, "name"))
+        _print_entries(group, "  " if title else "")
+        click.echo()
+    click.echo(_NEXT[what])
+
+
+def _groups(what: str, entries: list[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
+    if what != "samples":
+        return {"": entries}
+    from tracekit.inputs.samples import GROUPS
+
+    return {title: [entry for entry in entries if entry["group"] == title] for title in GROUPS}
+
+
+def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
     width = max((len(entry["name"]) for entry in entries), default=0) + 2
     for entry in entries:
-        click.echo(f"{entry['name']:<{width}}{entry['summary']}")
+        verdict = style(f"{entry['verdict']:<10}", entry["verdict"]) if "verdict" in entry else ""
+        click.echo(f"{indent}{entry['name']:<{width}}{verdict}{entry['summary']}")
         if entry.get("values"):
             options = "".join(f"; :{name}={values}" for name, values in entry["options"].items())
             click.echo(f"{'':<{width}}values: {entry['values']}{options}")
         for mutant in entry.get("mutants", []):
             click.echo(f"  --mutant {mutant['name']:<{width + 12}}{mutant['breaks']}")
-    click.echo(_NEXT[what])
 
 
 def _checks() -> list[dict[str, Any]]:
@@ -94,9 +122,9 @@ _LISTS = {
     "checks": _checks, "formats": _formats, "protocols": _protocols, "models": _models, "samples": _samples,
 }  # fmt: skip
 _NEXT = {
-    "checks": "\nnext: tracekit explain NAME",
-    "formats": "\nnext: tracekit analyze FILE, or tracekit explain NAME",
-    "protocols": "\nnext: tracekit simulate NAME -o run.parquet",
-    "models": "\nnext: tracekit analyze FILE --model NAME, or --model file.py:NAME (tracekit explain models)",
-    "samples": "\nnext: tracekit analyze NAME; tracekit explain tour leads through the best of them",
+    "checks": "next: tracekit explain NAME",
+    "formats": "next: tracekit analyze FILE, or tracekit explain NAME",
+    "protocols": "next: tracekit simulate NAME -o run.parquet",
+    "models": "next: tracekit analyze FILE --model NAME, or --model file.py:NAME (tracekit explain models)",
+    "samples": "next: tracekit analyze NAME, or tracekit explain tour for a guided tour",
 }

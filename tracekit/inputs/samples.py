@@ -7,6 +7,25 @@ from typing import Any
 
 from tracekit.base.shipped import shipped
 
+GROUPS = {
+    "Client histories": ("history", "sessions", "abd", "causal-kv"),
+    "Transactions": ("txn-store",),
+    "Raft": ("raft",),
+    "Paxos and replicated state machines": ("paxos", "multi-paxos"),
+    "Zab": ("zab",),
+    "Byzantine faults": ("pbft", "generals"),
+    "Randomized consensus and FLP": ("ben-or", "flp"),
+    "Atomic commit": ("two-phase", "three-phase", "commit"),
+    "Locks and leases": ("lock", "lamport-mutex"),
+    "Snapshots": ("chandy-lamport", "lai-yang", "snapshot"),
+    "Clocks": ("lamport", "vector", "hybrid", "clock"),
+    "Messages and broadcast": ("channel", "timing", "broadcast"),
+    "Partitioned logs and watches": ("partition", "watch"),
+    "Distributed hash tables": ("dht",),
+    "Spans": ("spans",),
+}
+"""How the names of each group's samples start. A sample belongs to the first group that matches."""
+
 
 def find_sample(name: str) -> Path | None:
     """The file of a sample trace."""
@@ -21,9 +40,10 @@ def find_schedule(path: Path) -> Path:
 
 
 def samples() -> list[dict[str, Any]]:
-    """Every sample's entry in the manifest, with its name and summary."""
+    """Every sample's entry in the manifest, with its name, summary and group."""
     import tomllib
 
     manifest = tomllib.loads((shipped("sample_traces") / "MANIFEST.toml").read_text("utf-8"))
-    return [{"name": entry["path"].removesuffix(".parquet"), "summary": entry["about"], **entry}
+    return [{"name": entry["path"].removesuffix(".parquet"), "summary": entry["about"], **entry,
+             "group": next(title for title, starts in GROUPS.items() if entry["path"].startswith(starts))}
             for entry in manifest["sample"]]  # fmt: skip
