@@ -86,26 +86,27 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         ``(client, f, key, value, start, end)``, see `Operation`. The keyword ``trace`` means the same.
     model: what the operations act on: ``"kv"``, ``"register:initial=0"``, or your own class or object with `init`
         and `step` (docs/reference/models.md). Default: what the run declares, or else inferred from the operations.
-    checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the usual ones.
+    checks: one or more names or globs. These checks decide. Default: those that the run claims, or else the defaults.
     check: the same, as the command line spells it.
     expect: a consistency model or an isolation level to require: ``"causal"``, ``"serializable"``.
-    everything: also run the other checks, even if `checks` or `expect` is given.
-    never, inevitable: expressions that no global state may satisfy, and that every ordering must pass through.
+    everything: also run optional and expensive checks, like ``--all``.
+    never, inevitable: predicates that must be false in every global state, or become true in every ordering.
     monitors: your own rules and specifications, or the files that define them (docs/guides/monitors.md).
-    format: a format's name or a mapping's path, one for each kind of file. Default: recognised by content.
+    format: a format's name or a mapping's path, like ``--from``. Default: detected from the content.
     causality: what orders operations for the causal checks: ``"sessions"`` (default), ``"messages"`` or ``"both"``.
-    skew: how far the recorders' clocks may differ: ``"5ms"``, a timedelta, or seconds. Default: 0.
+    skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
-    complete: the source holds the whole run, and no event is missing.
-    repeats: whether equal lines are separate events (``"keep"``) or one line that was shipped twice (``"drop"``).
+    complete: declares that no event is missing.
+    repeats: whether identical lines are separate events (``"keep"``) or duplicates (``"drop"``).
     settle: how long the run was left idle at its end.
     options: several of these settings as one `Options` value. Keywords override it.
     command: stored in the result, as the command that produced it.
     progress: called before each check with its name, the number of checks done, and their total.
     max_memory: a run that is estimated to need more, such as ``"2GB"`` or a number of bytes, is checked in parts.
         Default: what the machine allows. The result's `execution` is then one of the parts.
-    engine, scratch, horizon: for such a run, who does the work (``"dask"``), where parts are kept, and how many recent
-        events a window hands on.
+    engine: ``"dask"`` shares the parts of such a run among workers. It takes the same values as ``--engine``.
+    scratch: the folder in which parts are stored.
+    horizon: how many events a split by time looks back.
 
     Raises
     ------

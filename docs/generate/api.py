@@ -4,19 +4,24 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from functools import cached_property
 from importlib import import_module
 from typing import Any
 
 from docs.generate.markdown import inline
+from tracekit.order.happens_before import HappensBefore
 from tracekit.pages.manual import read_page
 
 INTRODUCTION = """# Python API
 
 This page describes every [public name](compatibility.md). For an introduction, see
 [Python](../guides/python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
+ORDER_MEMBERS = (
+    "precedes", "concurrent", "past", "future", "path", "linearized", "frontiers", "lamport", "edges", "unordered",
+    "words", "to_networkx",
+)  # fmt: skip
 
 
 def public_names() -> dict[str, list[str]]:
@@ -37,7 +42,8 @@ def page() -> str:
                 parts.append(f"The same as `{home}.{name}`.")
             else:
                 parts += _describe(name, value)
-    return "\n\n".join(parts)
+    parts += ["## HappensBefore", "`Execution.happens_before` is an object with these members. Events are row numbers."]
+    return "\n\n".join([*parts, *_members(HappensBefore, ORDER_MEMBERS)])
 
 
 def _describe(name: str, value: Any) -> Iterator[str]:
@@ -47,12 +53,18 @@ def _describe(name: str, value: Any) -> Iterator[str]:
     yield from _docstring(value)
     if is_class and issubclass(value, Enum):
         yield "Members: " + ", ".join(f"`{member.name}`" for member in value) + "."
-    for member_name, member in vars(value).items() if is_class else ():
+    if is_class:
+        yield from _members(value, vars(value))
+
+
+def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
+    for member_name in names:
+        member = vars(cls)[member_name]
         is_property = isinstance(member, property | cached_property)
         function = member if is_property else getattr(member, "__func__", member)
         is_method = inspect.isfunction(function) and function.__name__ == member_name
         if not member_name.startswith("_") and (is_property or is_method) and function.__doc__:
-            yield f"#### `{name}.{member_name}{'' if is_property else _signature(function, types=False)}`"
+            yield f"#### `{cls.__name__}.{member_name}{'' if is_property else _signature(function, types=False)}`"
             yield from _docstring(function)
 
 

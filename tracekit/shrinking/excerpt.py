@@ -119,6 +119,11 @@ def shrink(source: Source | Execution, *, anonymize: bool = False, **settings: U
     source, settings: as for `tracekit.analyze`. `checks` chooses the violation, and `budget` also bounds the shrinking.
     anonymize: replace names, keys and values, and drop everything else that could identify the system.
 
+    Returns
+    -------
+    An excerpt with its `trace` and `violation`, and a method ``write(path)``. `minimal` is false if shrinking stopped
+        early, and `proves` is false if only the original run proves the violation.
+
     Raises
     ------
     TracekitError: as `tracekit.analyze`; TK350 if no required check is violated; TK351 if no excerpt keeps it.

@@ -93,12 +93,41 @@ class Recording:
         self._checked_bytes = -1
 
     def wrap(self, client: T, name: str | None = None, /, **methods: str | None) -> T:
-        """Returns a proxy for `client` that records its public methods as operations. docs/guides/pytest.md says how.
+        """Returns a proxy for `client` that records its public methods as operations.
 
         All wrapped objects count as clients of one store. Raises TracekitError TK322 for a method that `client` lacks.
 
         name: the client's name. By default, each thread, task and process that calls it is a client.
         methods: the model's name for a method, as in ``fetch="read"``, or None if the method is not an operation.
+
+        | Call | Recorded as |
+        | --- | --- |
+        | `put(k, v)`, `get(k)`, `cas(k, old, new)`, `push(v)` | The model's call. An extra first argument is the key. |
+        | `set`, `compare_and_set`, `incr`, `decr`, `discard` | A write, cas, increment, decrement or removal |
+        | `store[k]`, `store[k] = v`, `del store[k]`, `delete(k)` | A read, write or delete |
+        | `put` and `get` on a queue or stack, and `with lock:` | The model's own calls |
+        | `cas` or `setnx` returns False | It had no effect, and the value was not the expected one. |
+        | `inc` or `dec` returns a number | The count after the call, or before it |
+        | A call raises `Rejected` or `Full` | It had no effect. Raise `Rejected` if a `cas` fails spuriously. |
+        | A read raises `KeyError`, or a dequeue raises `Empty` | It found nothing. |
+        | Any other exception, or no return | It may take effect at any later time, or never. |
+        | A call returns an awaitable or a future | The operation ends when that completes. |
+        | `connect`, `close`, `ping`, `join`, `qsize`, `len()`, `in` | Not recorded |
+
+        The arguments `timeout` and `block` are ignored. Values are compared as JSON, bytes count as strings, and
+        ``b"1"`` equals ``1``. Your own model gets the method names unchanged, and its key is the parameter `key`.
+
+        For redis-py, pymemcache and python-memcached, a test may use the calls from one of these rows:
+
+        | Store | Calls |
+        | --- | --- |
+        | Redis strings | get, set (also nx, xx, get), setex, setnx, getset, getdel, incr, decr, append, delete, exists |
+        | Redis sets | sadd, srem, sismember, smembers |
+        | Redis lists | Either lpush or rpush, and either lpop or rpop. The length that a push returns is not checked. |
+        | memcached | get, set, add, replace, append, incr, decr, delete, gets, cas |
+
+        Each call takes one key and one value. A key that may expire during the test is an error, and so is a call that
+        does not wait for its reply. Create pymemcache's client with ``default_noreply=False``.
         """
         for method in methods:
             if not hasattr(client, method):

@@ -30,10 +30,7 @@ ARROW_TYPES: dict[Type, pa.DataType | None] = {
 
 
 class TraceBuilder:
-    """Collects events. Columns stay sparse until `build`.
-
-    `add` takes about 1.5 microseconds per event, plus a fraction of a microsecond per field.
-    """
+    """Collects events. Columns stay sparse until `build`."""
 
     def __init__(self, processes: Sequence[str] = (), run: Run | None = None) -> None:
         self.processes = tuple(processes)

@@ -38,7 +38,8 @@ class Recorder:
     Killing the process loses nothing that another process could have seen. When a recorder reopens its file, it
     continues with a restart event. ``tracekit convert`` joins the files of all processes into one trace.
 
-    >>> with Recorder("/tmp/n1.jsonl", "n1") as n1, Recorder("/tmp/n2.jsonl", "n2") as n2:
+    >>> from tracekit import Recorder
+    >>> with Recorder("n1.jsonl", "n1") as n1, Recorder("n2.jsonl", "n2") as n2:
     ...     headers = n1.inject({}, "request", to="n2")
     ...     sender = n2.extract(headers, "request")
     ...     _ = n2.event("answered", {"demo.count": 1})
@@ -61,7 +62,7 @@ class Recorder:
     A method that raises records nothing. It raises TypeError for a field that JSON cannot hold, ValueError for a
     reserved field or a closed recorder, and OSError if the file cannot be written.
 
-    An event takes about 4 microseconds. Memory is O(processes + open operations).
+    Memory is O(processes + open operations).
 
     Raises
     ------
