@@ -8,6 +8,7 @@ The blocks of a page run in order, in one empty folder with a copy of ``docs/exa
     ```sh                    has commands, one on each line
     ```console               has commands after "$ ", each followed by some of its output; "..." matches any text
     ```python                runs after the page's earlier Python blocks
+    ```py                    is an excerpt of a file in docs/examples, in which a line of "..." skips some code
     ```pycon                 runs as a doctest
 
 A command must exit with the code in its comment, as in ``# exit 1``. Without a comment it must exit with 0, or, if
@@ -127,7 +128,8 @@ def main(*paths: str) -> None:
         with tempfile.TemporaryDirectory() as folder:
             for (line, shown), output in list(follow(page, Path(folder))):
                 page = page.replace(f"$ {line}\n{shown}", f"$ {line}\n{updated(shown, output)}")
-        path.write_text(page, "utf-8")
+        if page != path.read_text("utf-8"):
+            path.write_text(page, "utf-8")
 
 
 if __name__ == "__main__":

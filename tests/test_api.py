@@ -5,6 +5,7 @@ from __future__ import annotations
 import doctest
 import pickle
 import random
+import re
 from datetime import UTC, datetime, timedelta
 from itertools import combinations, permutations
 from pathlib import Path
@@ -20,7 +21,6 @@ from tracekit import Operation
 from tracekit.api import Settings
 from tracekit.trace.parquet import to_table
 
-DOCS = Path(__file__).parents[1] / "docs/guides"
 STALE = [("a", "put", "x", 1, 0, 10), ("a", "put", "x", 2, 20, 30), ("b", "get", "x", 1, 40, 50)]
 
 
@@ -28,17 +28,16 @@ def verdict(source: Any, **settings: Any) -> str:
     return tracekit.analyze(source, checks="consistency.linearizable", **settings).verdict
 
 
-@pytest.mark.parametrize("page", ["python.md", "sql.md"])
-def test_the_examples_of_the_docs(page: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_session(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     flags = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
-    failed, tried = doctest.testfile(str(DOCS / page), module_relative=False, optionflags=flags, verbose=False)
+    failed, tried = doctest.testfile("api_session.txt", optionflags=flags, verbose=False)
     assert tried and not failed
 
 
 def test_every_keyword_is_described() -> None:
     for name in Settings.__annotations__:
-        assert f"`{name}`" in (DOCS / "python.md").read_text() and name in tracekit.analyze.__doc__
+        assert re.search(rf"(?m)^ *(\w+, )*{name}(, \w+)*: ", tracekit.analyze.__doc__), name
 
 
 def linearizable(history: list[Operation]) -> bool:

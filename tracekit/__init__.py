@@ -1,4 +1,4 @@
-"""tracekit analyses and verifies recorded executions of distributed systems.
+"""tracekit analyzes and verifies recorded executions of distributed systems.
 
     >>> import tracekit
     >>> tracekit.analyze("raft-healthy").verdict

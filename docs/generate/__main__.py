@@ -3,4 +3,6 @@
 from docs.generate import PAGES, REFERENCE, generate
 
 for name in PAGES:
-    (REFERENCE / name).write_text(generate(name), "utf-8")
+    path, text = REFERENCE / name, generate(name)
+    if not path.exists() or path.read_text("utf-8") != text:
+        path.write_text(text, "utf-8")

@@ -1,30 +1,30 @@
-"""docs/guides/ci.md: its commands, also those for the hosts, do what it says."""
+"""The commands for CI hosts in docs/guides/ci.md, and the settings in docs/reference/configuration.md."""
 
 from __future__ import annotations
 
-import json
 import re
 import shutil
 from pathlib import Path
 
 from tests.ci.conftest import ROOT, analyze, write
+from tests.manual import blocks, commands
 from tracekit.inputs.config import KEYS, find_config
 
 PAGE = (ROOT / "docs/guides/ci.md").read_text()
-BLOCKS = dict(re.findall(r"```(\w+)\n(.*?)```", PAGE, re.DOTALL))
 
 
-def test_commands() -> None:
+def test_the_commands_for_hosts() -> None:
     shutil.copytree(ROOT / "docs/examples/ci", ".", dirs_exist_ok=True)
-    assert Path("tracekit.toml").read_text() == BLOCKS["toml"]
-    for arguments, code in re.findall(r"tracekit analyze (.*?)(?: +# exit (\d))?$", PAGE, re.MULTILINE):
+    (summary,) = [command.shown for command in commands(PAGE) if "== Summary" in command.shown]
+    lines = re.findall(r"tracekit analyze (.*)", "".join(blocks(PAGE, "yaml")))
+    assert len(lines) == 3
+    for arguments in lines:
         done = analyze(arguments)
-        assert done.code == int(code or 1), done
-        assert done.code == 0 or (BLOCKS["text"] in done.out and "rule broken here" in done.out), done.out
-    assert json.loads(Path("known.json").read_text()) == json.loads(BLOCKS["json"])
-    assert all(Path(name).stat().st_size for name in ("report.html", "junit.xml", "quality.json", "tracekit.sarif"))
+        assert done.code == 1 and summary in done.out and "rule broken here" in done.out, done.out
+    assert all(Path(name).stat().st_size for name in ("report.html", "junit.xml", "quality.json"))
 
 
 def test_the_table_shows_every_setting() -> None:
-    write("tracekit.toml", "\n".join(re.findall(r"`([\w.]+ = [^`]+)`", PAGE)))
+    page = (ROOT / "docs/reference/configuration.md").read_text()
+    write("tracekit.toml", "\n".join(re.findall(r"`([\w.]+ = [^`]+)`", page)))
     assert find_config().sections[0].written.keys() == set(KEYS)

@@ -1,9 +1,8 @@
-"""The code in ``docs/development/adding-a-check.md`` works as printed, and raises no false alarm on cut logs."""
+"""The example of ``docs/development/adding-a-check.md`` works, and raises no false alarm on cut logs."""
 
 from __future__ import annotations
 
 import importlib
-import re
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -21,8 +20,8 @@ from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.trace import Trace
 
-GUIDE = Path(__file__).parents[2] / "docs/development/adding-a-check.md"
-VOCABULARY, RULE = re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
+EXAMPLE = Path(__file__).parents[2] / "docs/examples/barrier"
+VOCABULARY, RULE = ((EXAMPLE / name).read_text("utf-8") for name in ("vocabulary.py", "check.py"))
 Judge = Callable[[Trace], CheckResult]
 
 

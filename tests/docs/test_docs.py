@@ -1,80 +1,83 @@
-"""Docs follow from the code, and every command that they show works."""
+"""The manual as a whole: it follows the code, hangs together, and stays short."""
 
-from __future__ import annotations
-
-import importlib.util
 import re
 import shlex
-from pathlib import Path
-from types import ModuleType
 
+import click
 import pytest
 
-from tests.manual import ROOT, shell
-from tracekit.trace.recorder import Recorder
+from docs.generate import PAGES, REFERENCE, generate
+from docs.generate.cli import subcommands
+from tests.manual import BLOCK, ROOT
+from tracekit.cli.main import tracekit_command
+from tracekit.pages.manual import linked_pages, manual, read_page
+
+TOP = [ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md")]
 
 
-def generator() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("generate", ROOT / "docs/generate.py")
-    assert spec and spec.loader
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+@pytest.mark.parametrize("name", PAGES)
+def test_generated_pages_are_current(name):
+    assert (REFERENCE / name).read_text("utf-8") == generate(name), "run: python -m docs.generate"
 
 
-@pytest.mark.parametrize("name", ["trace-format.md", "vocabulary.md", "checks/README.md", "limits.md"])
-def test_generated_pages_are_current(name: str) -> None:
-    assert (ROOT / "docs/reference" / name).read_text() == generator().PAGES[name](), "run: python docs/generate.py"
-
-
-def readme_commands() -> list[str]:
-    """Every line of the README that starts with a command, without what stands behind it as a note."""
-    lines = [line.strip() for line in (ROOT / "README.md").read_text().splitlines()]
-    return [re.split(r"\s{2,}", line)[0] for line in lines if line.startswith(("tracekit ", "python3 -m venv"))]
-
-
-def test_the_readme_shows_commands() -> None:
-    commands = readme_commands()
-    assert sum(c.startswith("python3 -m venv") for c in commands) == 2
-    assert any(c.startswith("tracekit analyze") for c in commands)
-
-
-@pytest.fixture
-def readme_folder(tmp_path: Path) -> Path:
-    """A folder with the files that the README's commands speak of."""
-    (tmp_path / "sample_traces").symlink_to(ROOT / "sample_traces")
-    history = tmp_path / "store/latest/history.edn"
-    history.parent.mkdir(parents=True)
-    write = "{:process 0, :type :%s, :f :write, :value 1, :index %d}\n"
-    read = write.replace(":write", ":read")
-    history.write_text(write % ("invoke", 0) + write % ("ok", 1) + read % ("invoke", 2) + read % ("ok", 3))
-    (tmp_path / "chord.log").write_text('a {"a":1}\nsends\nb {"b":1, "a":1}\nreceives\n')
-    (tmp_path / "my.log").write_text("P1 sends m1 to P2, clock=1\nP2 receives m1 from P1, clock=2\n")
-    for term in (1, 2):
-        won = f"2026-03-04T10:00:0{term}.000Z [INFO]  agent.server.raft: election won: term={term} tally=2\n"
-        (tmp_path / f"consul-{term}.log").write_text(won)
-    with Recorder(tmp_path / "n1.jsonl", "n1") as n1, Recorder(tmp_path / "n2.jsonl", "n2") as n2:
-        n2.extract(n1.inject({}, "request", to="n2"), "request")
-    return tmp_path
-
-
-def test_the_first_command_of_the_readme_but_for_the_installation(readme_folder: Path) -> None:
-    first = next(c for c in readme_commands() if "simulate" in c)
-    steps = [step for step in first.split(" && ") if step.startswith("tracekit ")]
-    assert len(steps) == 2
-    done = shell(" && ".join(steps), readme_folder)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
-@pytest.mark.parametrize("command", [c for c in readme_commands() if c.startswith("tracekit ")])
-def test_the_other_commands_of_the_readme(command: str, readme_folder: Path) -> None:
-    shell("tracekit simulate raft --nodes 5 --seed 7 --operations 100 -o run.parquet", readme_folder)
-    done = shell(command, readme_folder)
-    expected = 1 if "sample_traces" in command or "--mutant" in command else 0
-    assert done.returncode == expected, f"{shlex.quote(command)}\n{done.stdout}{done.stderr}"
-
-
-def test_links_lead_somewhere() -> None:
-    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("tracekit/pages/*.md")]
-    links = [(page, link) for page in pages for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text())]
+def test_links_lead_somewhere():
+    pages = [*TOP, *manual().values()]
+    links = [(page, link) for page in pages for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text("utf-8"))]
     assert links and [(page.name, link) for page, link in links if not (page.parent / link).exists()] == []
+
+
+def test_the_code_names_only_pages_that_exist():
+    sources = [
+        path for folder in ("tracekit", "reference_impls", "benchmarks") for path in ROOT.glob(f"{folder}/**/*.py")
+    ]
+    named = {name for path in sources for name in re.findall(r"\bdocs/[a-z/-]+/[a-z-]+\.md", path.read_text("utf-8"))}
+    assert named and [name for name in named if not (ROOT / name).exists()] == []
+
+
+def test_every_page_is_within_two_clicks_of_the_index():
+    def links(name):
+        return linked_pages(read_page(name), manual()[name])
+
+    reached = {"manual", *links("manual"), *(name for first in links("manual") for name in links(first))}
+    assert set(manual()) - reached == set()
+
+
+def test_the_readme_links_to_the_most_common_tasks():
+    linked = linked_pages(TOP[0].read_text("utf-8"), TOP[0])
+    assert {"reference/formats/jepsen", "guides/log-formats", "getting-started/report", "guides/pytest"} <= set(linked)
+
+
+def test_the_manual_is_short():
+    """Generated pages and the lists of checks, anomalies and errors grow with the code, so they do not count."""
+    lists = [*PAGES, "mutants.md", "anomalies.md", "errors.md", *REFERENCE.glob("checks/*")]
+    pages = set(manual().values()) - {REFERENCE / name for name in lists}
+    assert sum(len(page.read_text("utf-8").split()) for page in pages) <= 35_000
+
+
+@pytest.mark.parametrize("name", manual())
+def test_a_page_uses_american_spelling_and_tells_no_history(name):
+    prose = re.sub(r"`[^`]*`|model-labelled", "", BLOCK.sub("", read_page(name)))
+    british = r"\w*(?:olour|aviour|eighbour|onour|avour|icence|abelled|ancelled|ulfil\b)|\w+(?:[gnmlr]is|lys)(?:ed?|ing|ation)\b"
+    words = set(re.findall(british, prose.lower())) - {"promise", "promised", "promising", "surprise", "surprising"}
+    assert words == set()
+    assert not re.findall(r"\b(?:6eb85e2|8ebfef3|decisions/)", prose)
+
+
+def contexts(context):
+    yield context
+    for child in subcommands(context):
+        yield from contexts(child)
+
+
+def test_the_examples_in_the_help_use_real_options():
+    by_path = {each.command_path: each for each in contexts(click.Context(tracekit_command, info_name="tracekit"))}
+    examples = [
+        line for each in by_path.values() for line in re.findall(r"(?m)^  (tracekit .*)", each.command.epilog or "")
+    ]
+    assert len(examples) > 50
+    for example in examples:
+        words = shlex.split(re.split(r" {2,}", example)[0])
+        context = next(by_path[path] for size in (3, 2) if (path := " ".join(words[:size])) in by_path)
+        if not subcommands(context):  # a group here is the user's own client
+            known = {name for option in context.command.params for name in (*option.opts, *option.secondary_opts)}
+            assert {word for word in words if re.fullmatch(r"--?[a-z-]+", word)} <= known, example

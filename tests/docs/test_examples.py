@@ -4,14 +4,19 @@ import re
 
 import pytest
 
-from tests.manual import BLOCK, ROOT, follow, shows
+from tests.manual import BLOCK, ROOT, blocks, follow, shows
 
 PAGES = {path.relative_to(ROOT).as_posix(): path.read_text("utf-8") for path in sorted(ROOT.glob("docs/**/*.md"))}
 
 # These pages need a server, an installation or smaller numbers, so each has a test of its own.
 OWN_TEST = {
-    "docs/development/adding-a-check.md": "tests/docs/test_adding_a_check.py",
+    "docs/development/contributing.md": "tests/docs/test_setup_pages.py",
     "docs/development/testing.md": "tests/docs/test_testing_page.py",
+    "docs/getting-started/installation.md": "tests/docs/test_setup_pages.py",
+    "docs/guides/databases.md": "tests/record/test_databases.py",
+    "docs/guides/plugins.md": "tests/monitors/test_plugins.py",
+    "docs/guides/pytest.md": "tests/testing/test_plugin.py",
+    "docs/guides/real-systems.md": "tests/record/test_command.py",
     "docs/guides/spans.md": "tests/record/test_otlp.py",
     "docs/learn/case-studies/README.md": "tests/record/test_demos.py",
 }
@@ -40,6 +45,17 @@ def test_no_command_escapes_the_tests(name):
     assert not re.findall(rf"(?m)^    {command}.*", BLOCK.sub("", PAGES[name])), "use a sh or console block"
     plain = "".join(body for kind, _, body in BLOCK.findall(PAGES[name]) if kind in ("", "text", "bash", "shell"))
     assert not re.findall(rf"(?m)^{command}.*", plain), "use a sh or console block"
+
+
+def test_excerpts_come_from_the_examples():
+    files = [path.read_text("utf-8") for path in ROOT.glob("docs/examples/**/*.py")]
+    excerpts = [excerpt for page in PAGES.values() for excerpt in blocks(page, "py")]
+    assert excerpts and [text for text in excerpts if not any(shows(text, file) for file in files)] == []
+
+
+def test_the_readme_and_the_tutorial_use_the_same_logs():
+    logs = [path.read_text() for path in sorted(ROOT.glob("docs/examples/cart/*.log"))]
+    assert blocks(PAGES["docs/getting-started/tutorial.md"], "text") == logs
 
 
 @pytest.mark.parametrize(

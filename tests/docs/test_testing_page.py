@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-import os
-import re
-import subprocess
-import sys
-from pathlib import Path
-
 import pytest
 
-from tests.manual import ROOT
+from tests.manual import ROOT, commands, shell
 
-COMMANDS = re.findall(r"^    (python .*)$", (ROOT / "docs/development/testing.md").read_text(), re.MULTILINE)
+COMMANDS = [command.line for command in commands((ROOT / "docs/development/testing.md").read_text())]
 SMALLER = {
     "python -m tests.search\n": "python -m tests.search tests/order/test_cuts.py -k 'not compiled' -n 0 --examples 3\n",
     "tests/order -k TestAgainstAllCuts --examples 100000": "tests/order -n 0 -k 'TestAgainstAllCuts and interpreted' "
@@ -22,7 +16,6 @@ SMALLER = {
     "reverse --seeds 1": "reverse --logs 4",
     "planted --seeds 20": "planted --seeds 1",
     "sweep all": "sweep lai-yang",
-    "tests.tour": "tests.tour snapshots",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
     "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",
 }
@@ -39,6 +32,5 @@ def test_a_command(command: str, tmp_path_factory: pytest.TempPathFactory) -> No
     for words, fewer in SMALLER.items():
         command = f"{command}\n".replace(words, fewer).rstrip()
     command = command.replace("> mutants.md", f"> {tmp_path_factory.mktemp('page')}/mutants.md")
-    env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT)}
-    done = subprocess.run(["bash", "-c", command], cwd=ROOT, env=env, capture_output=True, text=True, timeout=280)
+    done = shell(command, ROOT)
     assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"

@@ -138,11 +138,11 @@ def test_a_diagram_that_cannot_fit_is_refused(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
-PAGE = (Path(__file__).parents[2] / "docs/guides/exports.md").read_text("utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/guides/inspecting.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize(("arguments", "said"), [
-    *((command, "left out: ") for command in re.findall("^    tracekit convert (.*)", PAGE, re.MULTILINE)),
+    *((command, "left out: ") for command in re.findall("^tracekit convert (.*)", PAGE, re.MULTILINE)),
     ("raft-lost-entry -o all.mmd", "TK241"),
     ("raft-lost-entry --where 'time > 99' -o none.mmd", "TK242"),
     ("channel-overtaken -o none.edn", "TK242"),

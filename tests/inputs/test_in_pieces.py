@@ -241,7 +241,9 @@ def test_a_carried_process_and_a_column_that_comes_later() -> None:
     rows = [{"kind": "internal", "clock": k} | ({} if k % 4 else {"node": f"n{k % 3}"}) for k in range(14)]
     path = save("app.jsonl", [*rows, {"kind": "crash", "why": "power"}])
     assert_same_however_cut(path, [str(save("app.toml", toml))])
-    assert any("`why` appears later in the log" in guess for guess in feed(path, ["app.toml"], every_line(path))[3].inferred)
+    assert any(
+        "`why` appears later in the log" in guess for guess in feed(path, ["app.toml"], every_line(path))[3].inferred
+    )
     with pytest.raises(TracekitError, match="TK204"):
         feed(save("app.jsonl", rows), ["app.toml"], [100])
 

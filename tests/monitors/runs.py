@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 from pathlib import Path
 from typing import Any
@@ -10,6 +9,7 @@ from typing import Any
 import pytest
 
 from tests.examples import recording
+from tests.manual import commands
 from tracekit import CheckResult, Trace, analyze
 from tracekit.cli.main import main
 
@@ -31,10 +31,9 @@ def command(line: str) -> object:
 
 
 def run_page(name: str) -> str:
-    """Runs the commands of a page, and returns the page."""
-    page = (DOCS / name).read_text()
-    lines = re.findall(r"^    tracekit (.*)", page, re.MULTILINE)
-    assert lines
-    for line in lines:
-        assert command(line) == line.endswith("# violated"), line
+    """Runs the commands of a page in this process, and returns the page."""
+    page = (DOCS.parent / name).read_text()
+    assert commands(page)
+    for step in commands(page):
+        assert step.accepts(command(step.line.removeprefix("tracekit "))), step.line
     return page

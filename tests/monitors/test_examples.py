@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 import runpy
 from pathlib import Path
 
 import pytest
 
-from tests.monitors.runs import DOCS, judge, run_page
+from tests.monitors.runs import DOCS, command, judge
 from tracekit import Trace, read_trace
 from tracekit.protocols import Simulation, protocols
 
@@ -63,10 +62,9 @@ def test_second_votes_are_caught(sample: str) -> None:
     assert " and for " in judge(SPECIFICATIONS[RAFT], read_trace(sample)).violations[0].summary
 
 
-def test_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_raft_specification_on_the_command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    page = run_page("guides/monitors.md")
-    printed = " ".join(capsys.readouterr().out.split())
-    for shown in re.findall(r"```text\n(.*?)```", page, re.DOTALL):
-        assert " ".join(shown.split()) in printed
-    assert set(re.findall(r"```python\n(.*?)```", page, re.DOTALL)) < {f.read_text() for f in EXAMPLES.glob("*.py")}
+    fixed = "--membership none --compaction never"
+    assert command(f"simulate raft --nodes 3 --operations 20 --seed 1 {fixed} -o raft.parquet") == 0
+    for run, code in ("raft.parquet", 0), ("raft-two-leaders", 1):
+        assert command(f"analyze {run} --check monitor --monitor docs/examples/monitors/raft.py") == code

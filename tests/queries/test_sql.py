@@ -6,7 +6,6 @@ import csv
 import io
 import json
 import re
-import shlex
 from pathlib import Path
 from typing import Any
 
@@ -39,9 +38,7 @@ def run(text: str) -> pa.Table:
 RUN = run("h:1 send 1 b, b receive 1, c receive 1, b send 2 c, c receive 3 d, nemesis fault")
 
 
-def test_the_docs() -> None:
-    commands = re.findall(r"\$ tracekit (.*?)\n(.*?)```", PAGE, re.DOTALL)
-    assert commands and [printed(*shlex.split(command)) for command, _ in commands] == [out for _, out in commands]
+def test_the_page_lists_the_columns_of_each_view() -> None:
     for view, columns in re.findall(r"^\| `(\w+)` \|.*\| (.*`) \|$", PAGE, re.MULTILINE):
         assert ", ".join(f"`{name}`" for name in tracekit.sql([], f"from {view}").columns) == columns
 

@@ -21,7 +21,7 @@ from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
-ETCD, REDIS, OWN = (line.split() for line in re.findall(r"^    tracekit (.*)$", PAGE, re.MULTILINE))
+ETCD, REDIS, OWN = (line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE))
 SHORT = ("--duration", "300ms", "--timeout", "60s")
 CLIENT = ROOT / "docs/examples/client.py"
 
@@ -59,7 +59,6 @@ def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
             data[self.path] = self.rfile.read(int(self.headers["Content-Length"]))
             self.do_GET()
 
-    assert CLIENT.read_text() in PAGE
     monkeypatch.setenv("no_proxy", "*")
     Path("docs").symlink_to(ROOT / "docs")
     with HTTPServer(("127.0.0.1", 0), Service) as server:

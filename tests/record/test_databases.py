@@ -29,7 +29,7 @@ from tracekit.trace.trace import Trace
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/databases.md").read_text()
-SQLITE, POSTGRES, BY_URL = (line.split() for line in re.findall(r"^    tracekit (.*)$", PAGE, re.MULTILINE))
+SQLITE, POSTGRES, BY_URL = (line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE))
 SHORT = ("--duration", "300ms", "--timeout", "60s", "--clients", 3)
 
 

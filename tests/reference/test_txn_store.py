@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import shlex
 from pathlib import Path
 
 import pytest
@@ -20,7 +19,6 @@ from reference_impls.runtime.process import Stable
 from reference_impls.runtime.reference import declared, plan_of, simulate
 from tests.reference.blame import assert_blamed
 from tracekit.analysis import analyze
-from tracekit.cli.main import main
 from tracekit.inputs.reading import read_trace
 from tracekit.protocols import Simulation
 from tracekit.results import Verdict
@@ -75,11 +73,7 @@ def test_a_reader_may_not_commit_behind_a_pivot() -> None:
     assert answers == [Answer(deposit, 1), Answer(withdrawal, 2), Refusal(report), Answer(deposit, 1)]
 
 
-def test_the_commands_of_the_page(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
-    commands = re.findall(r"^    tracekit (.*?) +exit (\d)$", PAGE, re.MULTILINE)
-    assert len(commands) == PAGE.count("    tracekit ")
-    for command, code in commands:
-        with pytest.raises(SystemExit) as ended:
-            main(shlex.split(command))
-        assert (ended.value.code or 0) == int(code), command
+def test_snapshot_isolation_keeps_its_promise_and_is_not_serializable() -> None:
+    trace = simulate(DESIGN, Simulation(3, 1, faults=(), operations=100, settings={"control": "si"}))
+    assert [analyze(trace, expect=level).exit_code for level in (None, "serializable")] == [0, 1]
+    assert analyze("txn-store-phantom", expect="serializable").exit_code == 1

@@ -23,6 +23,40 @@ def test_nothing_is_loaded():
     assert "@pytest_ar" in globals() and "@pytest_ar" not in vars(tracekit.base.words)
 """
 
+MORE_EXAMPLES = '''
+import asyncio
+
+def test_a_queue(recorder):
+    recorder.require(model="queue")
+    jobs = recorder.wrap(asyncio.Queue())
+
+    async def work():
+        await asyncio.gather(jobs.get(), jobs.put(1), jobs.put(2), jobs.get())
+
+    asyncio.run(work())
+
+import shelve, subprocess, sys
+
+WRITER = """
+import shelve, sys
+from tracekit.testing import Recording
+with Recording.inherited().wrap(shelve.open(sys.argv[1])) as store:
+    store["x"] = 2
+"""
+
+def test_another_program(recorder, tmp_path):
+    path = str(tmp_path / "store")
+    with recorder.wrap(shelve.open(path)) as store:
+        store["x"] = 1
+    subprocess.run([sys.executable, "-c", WRITER, path], check=True)
+    with recorder.wrap(shelve.open(path)) as store:
+        store["x"]
+
+def test_messages(recorder):
+    n1, n2 = recorder.process("n1"), recorder.process("n2")
+    n2.receive(n1.send("ping", to="n2"), "ping")
+'''
+
 ENDINGS = """
 import pytest
 
@@ -85,7 +119,11 @@ def test_a_project_that_does(tmp_path: Path) -> None:
     counter, *passing, cache = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
     mended = cache.replace("self.cache[key] = value", "self.cache[key] = self.disk.get(key)")
     mended = mended.replace("derandomize=True", "derandomize=True, max_examples=15")
-    files = {"test_counter": counter, "test_cache": cache, "test_rest": "\n".join([*passing, mended, ENDINGS])}
+    files = {
+        "test_counter": counter,
+        "test_cache": cache,
+        "test_rest": "\n".join([*passing, MORE_EXAMPLES, mended, ENDINGS]),
+    }
     done = run_pytest(tmp_path, **files)
     assert "3 failed, 9 passed, 1 skipped, 2 errors" in done.stdout, done.stdout + done.stderr
     for line in "".join(re.findall(r"```text\n(.*?)```", PAGE, re.DOTALL)).splitlines():

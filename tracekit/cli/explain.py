@@ -176,7 +176,9 @@ def _protocol_page(name: str) -> str:
     from tracekit.protocols import protocols
 
     entry = protocols()[name]
-    mutants = "\n".join(f"{m.name}\n    breaks {m.breaks}\n    caught by {m.caught_by}" for m in entry.mutants)
+    mutants = "\n".join(
+        f"{m.name}\n    breaks the rule: {m.breaks}\n    caught by {m.caught_by}" for m in entry.mutants
+    )
     faults = "\n".join(f"{fault}: {meaning}" for fault, meaning in entry.faults.items())
     return (
         f"{name}: {entry.summary}\n"

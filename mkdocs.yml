@@ -1,0 +1,127 @@
+site_name: tracekit
+site_description: Checks recorded runs of distributed systems
+
+exclude_docs: |
+  /generate/
+  __pycache__/
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+theme:
+  name: material
+  font: false  # fonts would be loaded from another host
+  features: [content.code.copy, navigation.footer, navigation.indexes, navigation.sections, search.highlight]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true, toc_depth: 3}
+
+nav:
+  - Introduction: README.md
+  - Getting started:
+      - getting-started/installation.md
+      - getting-started/tutorial.md
+      - getting-started/output.md
+      - getting-started/report.md
+  - Guides:
+      - guides/log-formats.md
+      - guides/what-to-log.md
+      - guides/recording.md
+      - guides/pytest.md
+      - guides/ci.md
+      - guides/real-systems.md
+      - guides/databases.md
+      - guides/transactions.md
+      - guides/spans.md
+      - guides/python.md
+      - guides/sql.md
+      - guides/large-runs.md
+      - guides/inspecting.md
+      - guides/shrink.md
+      - guides/simulating.md
+      - guides/predicates.md
+      - guides/monitors.md
+      - guides/plugins.md
+  - Concepts:
+      - concepts/verdicts.md
+      - concepts/order.md
+      - concepts/incomplete-logs.md
+  - Reference:
+      - reference/cli.md
+      - reference/configuration.md
+      - reference/api.md
+      - reference/mapping.md
+      - Input formats:
+          - reference/formats/README.md
+          - reference/formats/jepsen.md
+          - reference/formats/shiviz.md
+          - reference/formats/etcd.md
+          - reference/formats/zookeeper.md
+          - reference/formats/systems.md
+          - reference/formats/raft-traces.md
+          - reference/formats/transaction-histories.md
+          - reference/formats/other.md
+          - reference/formats/files.md
+      - Checks:
+          - reference/checks/README.md
+          - reference/checks/atomic-commit.md
+          - reference/checks/broadcast.md
+          - reference/checks/channel.md
+          - reference/checks/clock.md
+          - reference/checks/consensus.md
+          - reference/checks/consistency.md
+          - reference/checks/dht.md
+          - reference/checks/generals.md
+          - reference/checks/isolation.md
+          - reference/checks/lock.md
+          - reference/checks/monitor.md
+          - reference/checks/partition.md
+          - reference/checks/paxos.md
+          - reference/checks/pbft.md
+          - reference/checks/predicate.md
+          - reference/checks/raft.md
+          - reference/checks/request.md
+          - reference/checks/session.md
+          - reference/checks/smr.md
+          - reference/checks/snapshot.md
+          - reference/checks/theory.md
+          - reference/checks/timing.md
+          - reference/checks/watch.md
+          - reference/checks/zab.md
+      - reference/models.md
+      - reference/anomalies.md
+      - reference/errors.md
+      - reference/trace-format.md
+      - reference/vocabulary.md
+      - reference/json.md
+      - reference/speed.md
+      - reference/limits.md
+      - reference/compatibility.md
+      - reference/glossary.md
+  - Learn:
+      - A tour of the theory:
+          - learn/tour/README.md
+          - learn/tour/order.md
+          - learn/tour/snapshots.md
+          - learn/tour/consistency.md
+          - learn/tour/raft.md
+          - learn/tour/commit.md
+          - learn/tour/generals.md
+          - learn/tour/cap.md
+          - learn/tour/flp.md
+      - learn/case-studies/README.md
+  - Development:
+      - development/contributing.md
+      - development/architecture.md
+      - development/adding-a-check.md
+      - development/testing.md
+      - reference/mutants.md
+      - development/design.md

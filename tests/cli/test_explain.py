@@ -1,0 +1,77 @@
+"""tracekit explain on the manual's pages, and the grouped list of samples."""
+
+import os
+import pty
+import re
+import subprocess
+import sys
+
+import click
+import pytest
+from click.testing import CliRunner
+
+from tracekit.cli.explain import OTHER_TOPICS, command
+from tracekit.cli.list_ import command as list_command
+from tracekit.inputs.samples import GROUPS, samples
+from tracekit.pages.manual import contents, manual, read_page
+from tracekit.report.markdown import render
+
+
+def explain(*arguments):
+    return CliRunner().invoke(command, arguments, catch_exceptions=False).output
+
+
+def test_each_listed_topic_opens_its_own_page():
+    names = re.findall(r"(?m)^  (\S+)  ", explain())
+    pages = [page for section in contents().values() for page in section]
+    assert len(pages) > 40 and names[len(pages) :] == list(OTHER_TOPICS)
+    assert [explain(name).strip() for name in names[: len(pages)]] == [read_page(page) for page in pages]
+    assert all(explain(name).startswith(f"{name}: ") for name in OTHER_TOPICS)
+
+
+@pytest.mark.parametrize(
+    ("name", "title"),
+    [
+        ("verdicts", "Verdicts and assumptions"),
+        ("pytest", "The pytest plugin"),
+        ("recording", "Instrumenting a program"),
+        ("report", "The HTML report"),
+        ("docs/guides/sql.md", "SQL"),
+    ],
+)
+def test_a_page_opens_by_its_name(name, title):
+    assert explain(name).startswith(f"# {title}\n")
+
+
+def test_a_name_that_is_also_a_page_points_to_it():
+    assert "see also: tracekit explain reference/formats/shiviz\n" in explain("shiviz")
+
+
+@pytest.mark.parametrize("name", manual())
+def test_rendering_leaves_no_markup_and_cuts_off_no_text(name):
+    page = read_page(name)
+    text = click.unstyle(render(page, 80))
+    assert not re.findall(r"(?m)^(?:#+ |```|\| ---)|\]\([\w./#-]+\)", text)
+    assert text.count("…") == page.count("…")
+    for line in re.findall(r"(?m)^(?:\$ )?tracekit (?:analyze|simulate|record|convert) .*", page):
+        assert f"    {line}" in text, "a command stays on one line"
+
+
+def test_a_terminal_gets_the_rendered_page():
+    reader, writer = pty.openpty()
+    arguments = [sys.executable, "-m", "tracekit", "explain", "plugins"]
+    with subprocess.Popen(arguments, stdout=writer, env={**os.environ, "NO_COLOR": "1"}):
+        os.close(writer)
+        with os.fdopen(reader, "rb") as terminal:
+            lines = []
+            while b"monitors," not in (line := terminal.readline()):
+                lines.append(line.decode().rstrip())
+    assert lines[0] == "Plugins" and lines[-1].startswith("Pages linked above") and "\x1b" not in "".join(lines)
+
+
+def test_samples_are_listed_in_groups():
+    output = CliRunner().invoke(list_command, ["samples"]).output
+    groups = {text.splitlines()[0]: re.findall(r"(?m)^  (\S+)", text) for text in output.split("\n\n")[:-1]}
+    assert list(groups) == list(GROUPS) and all(groups.values())
+    assert sorted(name for names in groups.values() for name in names) == sorted(entry["name"] for entry in samples())
+    assert "lamport-mutex" in groups["Locks and leases"] and "lamport-went-back" in groups["Clocks"]

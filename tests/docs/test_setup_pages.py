@@ -1,0 +1,45 @@
+"""The pages that begin by installing tracekit. `.ci/run` runs the README's installation, so here it is left out."""
+
+import re
+import tomllib
+
+from tests.manual import ROOT, commands, follow, shell, shows
+
+SETUP = re.compile(r"python3 -m venv \.venv && \. \.venv/bin/activate && pip install -[qe] (?:\.|'\.\[([\w,]+)\]')")
+EXTRAS = set(tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["optional-dependencies"])
+
+
+def installed(name):
+    """A page without its installation step."""
+    page = (ROOT / name).read_text("utf-8")
+    assert SETUP.search(page) and {*",".join(SETUP.findall(page)).split(",")} - {""} <= EXTRAS
+    return SETUP.sub("true", page)
+
+
+def test_the_readme(tmp_path):
+    page = installed("README.md")
+    main_job, tests, *_ = commands(page)
+    assert "simulate" in main_job.line and tests.line == "true && pytest -q"
+    steps = list(follow(page.replace(tests.line, "true"), tmp_path))
+    assert len(steps) == 4 and all(shows(command.shown, output) for command, output in steps), steps
+    assert "raft-lost-entry" in (tmp_path / "report.html").read_text("utf-8")
+
+
+def test_installation(tmp_path):
+    page = installed("docs/getting-started/installation.md")
+    *_, (_, output) = follow(page, tmp_path)
+    assert "HOLDS" in output
+    assert set(re.findall(r"`(\w+)`", "".join(re.findall(r"(?m)^\| (`.*?) \|", page)))) == EXTRAS
+
+
+def test_contributing(tmp_path):
+    """This includes the strict build of the site."""
+    options = {"pytest": " --collect-only -n 0", "mkdocs": f" --site-dir {tmp_path}"}
+    for command in commands(installed("docs/development/contributing.md")):
+        program = command.line.split()[0]
+        if program in ("ruff", "mypy"):
+            assert command.line in (ROOT / ".ci/run").read_text().splitlines()
+        else:
+            done = shell(command.line + options.get(program, ""), ROOT)
+            assert done.returncode == 0, f"{command.line}\n{done.stdout}{done.stderr}"
+    assert "Find a stale read" in (tmp_path / "search/search_index.json").read_text("utf-8")
