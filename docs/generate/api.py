@@ -64,11 +64,13 @@ def _members(cls: type, names: Iterable[str]) -> Iterator[str]:
         function = member if is_property else getattr(member, "__func__", member)
         is_method = inspect.isfunction(function) and function.__name__ == member_name
         if not member_name.startswith("_") and (is_property or is_method) and function.__doc__:
-            yield f"#### `{cls.__name__}.{member_name}{'' if is_property else _signature(function, types=False)}`"
+            yield f"#### {cls.__name__}.{member_name}"
+            if is_method:
+                yield f"```text\n{member_name}{_signature(function)}\n```"
             yield from _docstring(function)
 
 
-def _signature(value: Any, types: bool = True) -> str:
+def _signature(value: Any) -> str:
     """The parameters as the source spells them. A default that has no literal is shown as three dots."""
     signature, words = inspect.signature(value), []
     for parameter in signature.parameters.values():
@@ -77,14 +79,14 @@ def _signature(value: Any, types: bool = True) -> str:
         if parameter.kind is parameter.KEYWORD_ONLY and not any(word.startswith("*") for word in words):
             words.append("*")
         word = {parameter.VAR_POSITIONAL: "*", parameter.VAR_KEYWORD: "**"}.get(parameter.kind, "") + parameter.name
-        if types and isinstance(parameter.annotation, str):
+        if isinstance(parameter.annotation, str):
             word += f": {parameter.annotation}"
         if (default := parameter.default) is not parameter.empty:
             word += (" = " if ":" in word else "=") + (repr(default) if _is_literal(default) else "...")
         words.append(word)
     returned = signature.return_annotation
-    result = f" -> {returned}" if types and isinstance(returned, str) and not inspect.isclass(value) else ""
-    if types and len(", ".join(words)) > 70:
+    result = f" -> {returned}" if isinstance(returned, str) and not inspect.isclass(value) else ""
+    if len(", ".join(words)) > 70:
         return "(\n" + "".join(f"    {word},\n" for word in words) + f"){result}"
     return f"({', '.join(words)}){result}"
 

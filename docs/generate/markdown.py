@@ -4,6 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+
+def template(name: str) -> str:
+    """The written text of a generated page, with names in braces for what comes from the code."""
+    return (Path(__file__).parent / f"{name}.md.in").read_text("utf-8")
 
 
 def inline(text: str) -> str:

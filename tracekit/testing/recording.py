@@ -121,7 +121,7 @@ class Recording:
 
         | Store | Calls |
         | --- | --- |
-        | Redis strings | get, set (also nx, xx, get), setex, setnx, getset, getdel, incr, decr, append, delete, exists |
+        | Redis strings | get, set (nx, xx, get), setex, setnx, getset, getdel, incr, decr, append, delete, exists |
         | Redis sets | sadd, srem, sismember, smembers |
         | Redis lists | Either lpush or rpush, and either lpop or rpop. The length that a push returns is not checked. |
         | memcached | get, set, add, replace, append, incr, decr, delete, gets, cas |
