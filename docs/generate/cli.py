@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import inspect
+import re
 import textwrap
 from collections import defaultdict
 from collections.abc import Iterator
 
 import click
 
-from docs.generate.markdown import inline, table
+from docs.generate.markdown import inline
 from tracekit.cli.main import tracekit_command
 
 INTRODUCTION = """# Command line
@@ -19,6 +20,7 @@ Wherever a command takes a trace, you can name a sample from `tracekit list samp
 [Reading the output](../getting-started/output.md#exit-codes) lists the exit codes.
 
 To complete names in Bash, run `eval "$(_TRACEKIT_COMPLETE=bash_source tracekit)"`. For Zsh, use `zsh_source`."""
+RANGE = re.compile(r" *\[[\d<=>]*x[\d<=>]*\]$")
 
 
 def page() -> str:
@@ -45,14 +47,14 @@ def _sections(context: click.Context, described: dict[tuple[str, str], str]) -> 
     for option in filter(None, (_option(parameter, context) for parameter in command.params)):
         by_command[described.setdefault(option, path)].append(option)
     if own := by_command.pop(path, None):
-        yield table(("Option", "Description"), ((f"`{usage}`", inline(text)) for usage, text in own))
+        yield "\n".join(f"- `{usage}`: {inline(RANGE.sub('', text))}" for usage, text in own)
     for other, options in by_command.items():
         names = ", ".join(f"`{usage.split(', ')[-1].split()[0]}`" for usage, _ in options)
-        yield f"As for [{other}](#{other.replace(' ', '-')}): {names}."
+        yield f"These work as in [{other}](#{other.replace(' ', '-')}): {names}."
 
     siblings: dict[tuple[str, str], str] = {}
-    for child in subcommands(context):
-        yield from _sections(child, siblings if context.parent else {})
+    for child in sorted(subcommands(context), key=lambda child: child.info_name != "analyze"):
+        yield from _sections(child, siblings)
 
 
 def _option(option: click.Parameter, context: click.Context) -> tuple[str, str] | None:

@@ -1,7 +1,7 @@
 """Frozen dataclasses that are quick to define.
 
-The standard library writes and compiles four to six methods for each class. For the hundred classes that a small
-analysis needs, that took longer than importing NumPy. These classes share their methods instead; `dataclasses.field`,
+The standard library writes and compiles four to six methods for each class. A small analysis needs a hundred
+classes, so that would add noticeably to its time. These classes share their methods instead; `dataclasses.field`,
 `fields` and `replace` work as ever. Classes that users construct keep ``@dataclass``, whose signature `help` shows.
 """
 
