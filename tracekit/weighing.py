@@ -104,7 +104,7 @@ def _suggest_complete(results: list[CheckResult], execution: Execution, judge: J
         return results
     complete = Execution(execution.trace.declaring(True, None), execution.options)
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
-    step = "--complete, if the files hold every event of the run"
+    step = "--complete, if the files contain every event of the run"
     return [replace(result, tried=(step,)) if result.check in settled else result for result in results]
 
 
@@ -167,7 +167,7 @@ def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Itera
                 f"{count(total, 'line')} that tracekit did not understand may record what this check reads, "
                 f"such as {first.place}: {shorten(first.example)}"
             )
-            step = f"map such lines, or dismiss them in the mapping: {first.dismiss}"
+            step = f"map such lines, or ignore them in the mapping: {first.dismiss}"
             yield Doubt(result, Statement(Why.INPUT_SKIPPED, sentence), (step,) if first.dismiss else ())
 
 

@@ -23,7 +23,7 @@ from tracekit.results import Cause, Edge, Violation, WitnessEvent
 ARRIVAL = {
     Stage.RECEIVED: "{write} reached it",
     Stage.APPLIED: "it applied {write}",
-    Stage.SENT: "it passed {write} on",
+    Stage.SENT: "it forwarded {write}",
 }
 """What a server's first record of a write shows. Any other record shows only that it is the first."""
 STEP = {Stage.RECEIVED: "receives", Stage.APPLIED: "applies", Stage.SENT: "sends", Stage.SERVED: "returns"}
@@ -142,7 +142,7 @@ class _Story:
         holders = [one for one in everywhere if one.stage in (Stage.RECEIVED, Stage.APPLIED)]
         if not (sends or holders) or not source.shows(self.server, write):
             return None
-        summary = f"{self.server} served the read, and has no record of {self.write}."
+        summary = f"{self.server} served the read, but has no record of {self.write}."
         if sends:
             self._add(sends[0])
             message = f" in message {sends[0].message}" if sends[0].message else ""
@@ -243,7 +243,7 @@ class _Story:
                 ends = {"kind": kind, "message": send.event.event, "peer": peer.event.event.rpartition(":")[0]}
                 self.unmapped[name] = {**self.unmapped.get(name, {}), **ends}
         if is_after_read:
-            return f" It came in a message that {send.server} sent only after the read."
+            return f" {send.server} did not send it until after the read."
         took = None if self.skew_ns is None or send.time is None or arrival.time is None else arrival.time - send.time
         return f" The message from {send.server} took {duration(took)}." if took and took > 0 else ""
 

@@ -90,11 +90,12 @@ class Broadcasts(Timeline):
     def unrecorded(self) -> Statement | None:
         """Why a message may have been broadcast without a record of it; None if it cannot have been."""
         if (self.broadcast.message < 0).any():
-            return Statement(Why.FIELD_MISSING, "some broadcasts do not say of what (broadcast.message)")
+            return Statement(Why.FIELD_MISSING, "some broadcasts do not name their message (broadcast.message)")
         if len(unique(self.process[self.broadcast.at])) < (self.trace.run.n or np.inf):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its broadcasts (`n` in tracekit.run says how many there are)",
+                "not every process is known to record its broadcasts (declare the number of processes with `n` in "
+                "tracekit.run)",
             )
         name = self.texts("name")[self.broadcast.at[:1]]
         return self.execution.derive(DeclaredWhole).why_missing(Kind.INTERNAL, ANY_PROCESS, int(name[0]))
@@ -138,7 +139,7 @@ def integrity(b: Broadcasts) -> Finding:
 
 @rule(
     Broadcasts, "broadcast.total-order", "process pair", "broadcast.message", measured=True,
-    method="messages that both delivered, pair by pair of processes",
+    method="common messages of each pair of processes",
 )  # fmt: skip
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""

@@ -238,11 +238,13 @@ def _partitioned(execution: Execution) -> bool:
 
 
 @rule(Partitions, "theory.cap", "partition", applies=_partitioned, measured=True, allows_for_missing=True,
-      fields=("f", "value", "peer", "message"), method="requests to each side, and stale reads")  # fmt: skip
+      fields=("f", "value", "peer", "message"), method="requests and stale reads on each side")  # fmt: skip
 def cap(p: Partitions) -> Finding:
     """What a partition cost the clients in availability or freshness (measured, never a failure)."""
     if not len(p.splits):
-        return Finding(0, reasons=(Statement(Why.FIELD_MISSING, "the partitions have no time on the clients' clock"),))
+        return Finding(
+            0, reasons=(Statement(Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"),)
+        )
     asked, stale = p.requests, p.stale
     without, waiting = (asked[which] for which in p.unanswered)
     behind = None if stale is None else stale[stale.split >= 0]
@@ -299,22 +301,23 @@ def _describe_split(p: Partitions, split: int, without: Requests, behind: Reques
 
 
 def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | None) -> str:
-    """Summarizes the result: ``2 partitions: 31 of 90 requests got no answer (first: c1:45), no stale reads``."""
+    """Summarizes the result: ``during 2 partitions, 31 of 90 requests got no response (first: c1:45)``."""
     asked = len(p.requests)
     first = f" (first: {p.event(p.in_file_order(without).at[0])})" if len(without) else ""
-    answers = f"{len(without):,} of {count(asked, 'request')} got no answer{first}"
+    answers = f"{len(without):,} of {count(asked, 'request')} got no response{first}"
     if not len(without):
-        answers = f"all {count(asked, 'request')} were answered" if asked != 1 else "the only request was answered"
+        answers = f"{asked:,} of {asked:,} requests got a response" if asked != 1 else "the only request got a response"
     if waiting and not len(without):
-        answers = f"{waiting:,} of {count(asked, 'request')} still waited for an answer at the end"
+        answers = f"{waiting:,} of {count(asked, 'request')} had no response yet when the run ended"
     if not asked:
-        answers = "nobody asked anything"
+        answers = "no requests were made"
     if behind is None:
-        reads = ", stale answers are measured for reads and writes only"
+        reads = " (staleness could not be measured)"
     elif len(behind):
-        reads = f", {count(len(behind), 'stale read')} (first: {p.event(p.in_file_order(behind).at[0])})"
+        stale = f"{count(len(behind), 'read')} {'was' if len(behind) == 1 else 'were'} stale"
+        reads = f" and {stale} (first: {p.event(p.in_file_order(behind).at[0])})"
     else:
-        reads = ", no stale reads" if p.execution.derive(staleness_of).rules_out_stale_reads else ""
+        reads = " and no reads were stale" if p.execution.derive(staleness_of).rules_out_stale_reads else ""
     lost = _given_up(without, behind)
-    ends = f": {listed(lost)} {'were' if len(lost) > 1 else 'was'} given up" if lost else ""
-    return f"{count(len(p.splits), 'partition')}: {answers}{reads}{ends}"
+    ends = f", so the system gave up {listed(lost)}" if lost else ""
+    return f"during {count(len(p.splits), 'partition')}, {answers}{reads}{ends}"

@@ -104,7 +104,7 @@ channel_rule = partial(rule, Channels, applies=messages_recorded, allows_for_mis
 
 @channel_rule("channel.delivery", "message", fields=("message", "peer"))
 def delivery(c: Channels) -> Finding:
-    """Every message received was sent, by whom and to whom the receive says, with the same contents."""
+    """Every received message was sent, by the stated sender to the stated receiver, with the same contents."""
     messages, reliable = c.messages, bool(c.trace.run.channels.get("reliable"))
     if not messages.identified:
         return _without_ids(c)
@@ -131,7 +131,7 @@ def no_creation(c: Channels) -> Iterator[Finding]:
         (messages.nameless[1], Statement(Why.FIELD_MISSING, "it carries no message id")),
         (
             messages.ambiguous,
-            Statement(Why.AMBIGUOUS, "several processes sent that message id; put the sender's name into it"),
+            Statement(Why.AMBIGUOUS, "several processes sent that message id; include the sender's name in the id"),
         ),
     ):
         yield Finding(received - len(rows), undecided=rows, why=doubt)
@@ -154,8 +154,8 @@ def not_before_it_was_sent(c: Channels) -> Finding:
             which, each = f"Message {names[0]}" if names else "A message", "was received before it was"
         unordered = count(len(c.execution.happens_before.unordered), "event")
         sentence = (
-            f"{which} {each} sent. Message ids, or the order of events within a process, are recorded wrongly there; "
-            f"{unordered} on this cycle or after it cannot be ordered between processes."
+            f"{which} {each} sent. Message ids, or the order of events within a process, are recorded incorrectly. "
+            f"This leaves {unordered}, on this cycle or after it, unordered across processes."
         )
         rows = [row for pair in zip(sends, receives, strict=True) for row in pair]
         return c.violation("received-before-sent", sentence, rows, {"messages": ", ".join(names)})
@@ -177,7 +177,7 @@ def right_ends(c: Channels, receives: Int64) -> Iterator[Finding]:
     )  # fmt: skip
     yield c.forbid(
         "wrong-sender", receives[(claimed != -1) & (claimed != process[sends])],
-        "{receive} takes message {message} for one from {said_from}, but {send} sent it.",
+        "{receive} received message {message} as if from {said_from}, but {send} sent it.",
         said_from=lambda row, send: peer.at(row),
     )  # fmt: skip
 
@@ -225,10 +225,13 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
     messages = c.messages
     yield c.forbid(
         "delivered-twice", messages.repeated,
-        "{receive} received message {message} again. Its channel is declared reliable: each message arrives once.",
+        "{receive} received message {message} again. Its channel is declared reliable, so each message must arrive "
+        "exactly once.",
     )  # fmt: skip
     explained: Bool | bool = True
-    why: Statement | None = Statement(Why.NOT_SETTLED, "the run is not marked quiescent: it may have been under way")
+    why: Statement | None = Statement(
+        Why.NOT_SETTLED, "the run is not marked quiescent, so it may still have been in flight"
+    )
     if c.trace.run.quiescent:
         explained, why = c.missing(Kind.RECEIVE, messages.undelivered)
     yield c.forbid(
@@ -247,7 +250,8 @@ def _without_ids(c: Channels) -> Finding:
         explained, _ = c.missing(Kind.SEND, more)
         rules += [] if messages.doubtful else [c.forbid(
             "received-but-never-sent", more[~explained],
-            "{receive} received a message from {sender}, but {sender} had sent no more to {receiver} than had arrived.",
+            "{receive} received a message from {sender}, but everything that {sender} sent to {receiver} had already "
+            "arrived.",
             sender=lambda row, send: c.trace.processes[c.peer[row]],
             receiver=lambda row, send: c.process(row),
         )]  # fmt: skip
@@ -293,7 +297,7 @@ def fifo(c: Channels) -> Finding:
             reasons=(
                 Statement(
                     Why.FIELD_MISSING,
-                    "messages carry no ids (column message): by their order they cannot be told apart",
+                    "messages carry no ids (column message), so reordering cannot be detected",
                 ),
             ),
         )
@@ -316,7 +320,7 @@ def fifo(c: Channels) -> Finding:
     if not _fifo_declared(c.execution):
         return Finding(len(receipts), facts=facts, remark=remark, remarkable=False)
     facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
-    remark += f"{', ' if remark else ''}{lost:,} lost, since later ones arrived" if lost else ""
+    remark += f"{', ' if remark else ''}{lost:,} lost (later ones arrived)" if lost else ""
     late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
 
     def describe(i: int) -> Violation:
@@ -327,14 +331,14 @@ def fifo(c: Channels) -> Finding:
         receipts[late],
         describe,
         bool(earlier),
-        earlier and earlier.reworded(f"it may have been received before as well: {earlier}"),
+        earlier and earlier.reworded(f"it may also have been received earlier, because {earlier}"),
         examined=len(receipts),
         facts=facts,
         remark=remark,
         remarkable=bool(lost),
         reasons=()
         if len(receipts)
-        else (Statement(Why.NOTHING_EXAMINED, "no message was received that was sent only once"),),
+        else (Statement(Why.NOTHING_EXAMINED, "every received message was sent more than once, or none was received"),),
     )
 
 

@@ -85,7 +85,8 @@ def physical(times: Times) -> Finding:
     if not compared:
         why = Statement(
             Why.NOTHING_EXAMINED,
-            f"of {count(int(times.timed.sum()), 'event')} with a time, none is a receive after one of another process",
+            f"none of the {count(int(times.timed.sum()), 'timestamped event')} is a receive that follows a "
+            "timestamped event of another process",
         )
         return Finding(0, reasons=(why,))
     order = order_by(times.execution.happens_before.lamport(early), early)
@@ -150,11 +151,12 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
         "pairs that no linear clocks explain": len(nonlinear),
         "bounds": [_bounds(readings, pair) for pair in islice(chain(nonlinear, linear), MAX_NAMED)],
     }
-    differ = f"clocks differ by at least {duration(most)}" if most else "clocks may agree"
+    differ = f"clock skew of at least {duration(most)}" if most else "no clock skew detected"
     left = (
         f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)" if len(drifting) > MAX_FITTED_PAIRS else ""
     )
-    return facts, f"{differ}, {_describe_nonlinear(readings, nonlinear) or 'at constant rates'}{left}"
+    jumps = _describe_nonlinear(readings, nonlinear) or (", no clock jumps detected" if most else "")
+    return facts, f"{differ}{jumps}{left}"
 
 
 def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
@@ -163,9 +165,9 @@ def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
         return ""
     bounds, start = _bounds(readings, pairs[0]), int(min(readings.sent.min(), readings.received.min()))
     (first, last), (low, high) = bounds["not linear between"], bounds["not linear from, to, ns"]
-    more = f"; so do {count(len(pairs) - 1, 'more pair')}" if len(pairs) > 1 else ""
+    more = f", as did {count(len(pairs) - 1, 'more pair')}" if len(pairs) > 1 else ""
     return (
-        f"and those of {bounds['first']} and {bounds['second']} jump or change their rates between {first} and {last} "
+        f"; the clocks of {bounds['first']} and {bounds['second']} jumped or changed rate between {first} and {last} "
         f"({duration(low - start)} to {duration(high - start)} into the run){more}"
     )
 

@@ -91,7 +91,8 @@ class Consensus(Timeline):
         if len(unique(self.process[begins])) < (self.trace.run.n or np.inf):
             return Statement(
                 Why.EVENTS_MISSING,
-                "not every process is known to record its input (`n` in tracekit.run says how many there are)",
+                "not every process is known to record its input (declare the number of processes with `n` in "
+                "tracekit.run)",
             )
         if len(self.inputs) < len(begins):
             return Statement(Why.FIELD_MISSING, "some inputs lack their value or their instance")
@@ -108,9 +109,8 @@ def agreement(c: Consensus) -> Finding:
         names, values = [c.name(at) for at in positions], [c.value("consensus.value", at) for at in positions]
         return c.violation(
             "different-values-decided",
-            f"{both(names)} decided differently{c.instance(positions[0])}: {values[0]} and {values[1]}. "
-            f"All that decide "
-            "must decide the same.",
+            f"{both(names)} decided differently{c.instance(positions[0])}: {values[0]} and {values[1]}. All processes "
+            "must decide the same value.",
             [(at, c.text(at)) for at in positions],
             facts={"processes": names, "values": values},
             rivals=positions,
@@ -136,13 +136,13 @@ def validity(c: Consensus) -> Finding:
         value = c.value("consensus.value", at)
         return c.violation(
             "never-proposed",
-            f"{c.name(at)} decided {value}{c.instance(at)}, which nobody had proposed. Only what was proposed may be "
+            f"{c.name(at)} decided {value}{c.instance(at)}, which nobody had proposed. Only a proposed value may be "
             "decided.",
             [(position, c.text(position)) for position in (*inputs.at[:3].tolist(), at)],
             facts={"process": c.name(at), "value": value},
         )
 
-    why = c.unrecorded and c.unrecorded.reworded(f"nobody is recorded to have proposed it, but {c.unrecorded}")
+    why = c.unrecorded and c.unrecorded.reworded(f"no proposal of it is recorded, but {c.unrecorded}")
     return every(decided, answers, describe, why)
 
 

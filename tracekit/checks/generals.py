@@ -95,7 +95,11 @@ class Generals(Timeline):
         if 3 * len(traitors) < n:
             return ()
         who = f"{len(traitors)} of {count(n, 'general')} {'are traitors' if traitors[1:] else 'is a traitor'}"
-        return (Statement(Assumed.FAULTS, f"{who}; oral messages tolerate {max(n - 1, 0) // 3 or 'none'}."),)
+        return (
+            Statement(
+                Assumed.FAULTS, f"{who}, but the oral-message algorithm tolerates {max(n - 1, 0) // 3 or 'none'}."
+            ),
+        )
 
 
 @rule(Generals, "generals.agreement", "obeyed order", method="orders obeyed, by battle")

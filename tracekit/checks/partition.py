@@ -28,16 +28,16 @@ from tracekit.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
 
 HANDED_OVER = Statement(
-    Why.AMBIGUOUS, "nobody got it, but the consumer that took the partition over may have begun behind it on purpose"
+    Why.AMBIGUOUS, "no consumer got it, but the one that took over the partition may have started after it on purpose"
 )
 UNASSIGNED = Statement(
     Why.EVENTS_MISSING,
-    "the consumer may have begun anew: record partition.assign where it is assigned the partition or seeks",
+    "the consumer may have started over; record partition.assign where it is assigned the partition or seeks",
 )
 OVERTAKEN = Statement(
     Why.EVENTS_MISSING,
-    "the consumer passed this record and got it later, which only an unrecorded seek or consumer explains "
-    "(--complete: no event is missing)",
+    "the consumer skipped this record and got it later, which only an unrecorded seek or consumer explains "
+    "(--complete declares that no event is missing)",
 )
 
 
@@ -169,8 +169,8 @@ def one_record(p: Partitions) -> Finding:
         one, other = (str(p.value("partition.record", at)) for at in (first, second))
         return p.violation(
             "two-records-at-one-offset",
-            f"Two records are at {p.offset(first)}: {one} as {p.name(first)} recorded it, and {other} as "
-            f"{p.name(second)} did. An offset must have one record.",
+            f"Two different records are at {p.offset(first)}: {p.name(first)} recorded {one}, and {p.name(second)} "
+            f"recorded {other}. An offset must hold only one record.",
             [(at, p.text(at)) for at in (first, second)], facts={"records": [one, other]},
             rivals=(first, second),
         )  # fmt: skip
@@ -205,8 +205,9 @@ def durability(p: Partitions) -> Finding:
         offsets = [p.value("partition.offset", position) for position in (before, after)]
         return p.violation(
             "acknowledged-record-lost",
-            f"The record at {p.offset(at)} is lost: it was acknowledged at {p.name(at)}, but {p.name(after)} went on "
-            f"from offset {offsets[0]} to {offsets[1]}, and nobody got it. Acknowledged records must be delivered.",
+            f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, but {p.name(after)} jumped "
+            f"from offset {offsets[0]} to {offsets[1]}, and no consumer got it. Acknowledged records must be "
+            "delivered.",
             [(position, p.text(position)) for position in (at, before, after)], facts={"passed by": p.name(after)},
         )  # fmt: skip
 
@@ -250,7 +251,7 @@ def order(p: Partitions) -> Finding:
         return p.violation(
             "went-back",
             f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', before)}, without a new "
-            "assignment in between. Records of a partition must be delivered in the order of their offsets.",
+            "assignment in between. Records of a partition must be delivered in offset order.",
             [(position, p.text(position)) for position in (int(got.since[back[i]]), before, at) if position >= 0],
             facts={"consumer": p.name(at)},
         )  # fmt: skip
@@ -261,9 +262,7 @@ def order(p: Partitions) -> Finding:
         describe,
         OVERTAKEN if overtaken[~sure][:1].any() else UNASSIGNED,
         examined=len(got),
-        rests_on=(Statement(Assumed.COVERAGE, "consumers: no seek is left unrecorded (assumed)"),)
-        if proven.any()
-        else (),
+        rests_on=(Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)"),) if proven.any() else (),
     )
 
 
@@ -286,15 +285,15 @@ def ownership(p: Partitions) -> Finding:
         at, revoked, new = int(late.at[i]), int(given.at[i]), int(taken.at[other[proven & (case == i)][0]])
         return p.violation(
             "work-after-revocation",
-            f"{p.name(at)} got {p.offset(at)} after it had given the partition up and {p.name(new)} had been assigned "
-            "it. Only the consumer that has a partition may get its records.",
+            f"{p.name(at)} got {p.offset(at)} after it had given up the partition and {p.name(new)} had been assigned "
+            "it. Only the consumer that owns a partition may get its records.",
             [(position, p.text(position)) for position in (revoked, new, at)],
             facts={"consumers": [p.name(at), p.name(new)]},
         )
 
     why = Statement(
         Why.ORDER_UNKNOWN,
-        "its consumer had given the partition up, but it is not known whether another had got it by then",
+        "its consumer had given up the partition, but it is not known whether another owned it by then",
     )
     return every(
         late, answers, describe, why, examined=len(p.delivered),

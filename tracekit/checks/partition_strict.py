@@ -14,7 +14,9 @@ from tracekit.results import Violation
 from tracekit.rules.rule import Finding, never, one, rule, together
 
 NEEDS = ("partition.name", "partition.offset")
-MISSED = Statement(Why.EVENTS_MISSING, "nobody is recorded to get this record, but a poll without a result may have")
+MISSED = Statement(
+    Why.EVENTS_MISSING, "no delivery of this record is recorded, but a poll without a result may have returned it"
+)
 
 
 def _claimed(name: str) -> Callable[[Execution], bool]:
@@ -67,7 +69,7 @@ def _unread(p: Partitions) -> Finding:
         at, other = int(lost.at[case]), int(later[case])
         return p.violation(
             "record-never-read",
-            f"Nobody got the acknowledged record at {p.offset(at)}, although {p.name(other)} got offset "
+            f"No consumer got the acknowledged record at {p.offset(at)}, although {p.name(other)} got offset "
             f"{p.value('partition.offset', other)}. Consumers read a partition from its beginning.",
             [(step, p.text(step)) for step in (at, other)], facts={"passed by": p.name(other)},
         )  # fmt: skip
@@ -108,7 +110,8 @@ def _reordered(p: Partitions) -> Finding:
         return p.violation(
             "records-reordered",
             f"{p.name(at)} appended a record at {p.offset(at)} after one at offset "
-            f"{p.value('partition.offset', before)}. A producer's records must be stored in the order of sending.",
+            f"{p.value('partition.offset', before)}. A producer's records must be stored in the order in which they "
+            "were sent.",
             [(step, p.text(step)) for step in (before, at)], facts={"producer": p.name(at)},
         )  # fmt: skip
 

@@ -102,7 +102,7 @@ def _result(detections: Mapping[str, Detection], violations: Sequence[Violation]
 def _describe_avoidable(execution: Execution, text: str) -> Violation:
     sentence = f"The events may have happened in an order in which this was never true: {text}"
     if possibly(execution, text, budget_s=execution.options.budget_s).answer is False:
-        sentence = f"In no possible order of the events was this ever true: {text}"
+        sentence = f"This was never true in any possible order of the events: {text}"
     return Violation("avoidable-state", sentence, facts={"expression": text})
 
 

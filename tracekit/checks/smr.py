@@ -142,7 +142,8 @@ class Machines(Timeline):
         )
         return (
             Statement(
-                Assumed.INITIAL_VALUE, "restarts: from the state before the first command applied then (assumed)"
+                Assumed.INITIAL_VALUE,
+                "a restarted replica resumes from the state just before the next command that it applies (assumed)",
             ),
         ) * bool(unknown.any())
 
@@ -173,7 +174,7 @@ class Machines(Timeline):
         first = self.event(unnamed[np.argmin(self.rows[unnamed])])
         why = Statement(
             Why.FIELD_MISSING,
-            f"some events name their machine (smr.machine) and others do not, as {first}: which it means is not known",
+            f"some events name their machine (smr.machine) and others, such as {first}, do not",
         )
         return (*reasons, why)
 
@@ -214,7 +215,7 @@ def slot_agreement(machines: Machines) -> Finding:
         return machines.violation(
             "different-commands-applied",
             f"{both(names)} applied different commands at {machines.where(pair)}: {commands[0]} and {commands[1]}. "
-            "All copies must apply the same command there.",
+            "All replicas must apply the same command there.",
             [(at, f"applies command {index}: {c}") for at, c in zip(pair.at, commands, strict=True)],
             facts={"index": index, "processes": names, "commands": commands},
             rivals=pair.at,
@@ -263,7 +264,7 @@ def prefix(machines: Machines) -> Finding:
     def describe(case: int) -> Violation:
         at, index, last = (int(column[case]) for column in (known.at, known.index, before))
         name, command = machines.name(at), machines.value("smr.command", at)
-        anomaly, why = "applied-again", f"again: its state already included commands up to {last}"
+        anomaly, why = "applied-again", f"again, although its state already included commands up to {last}"
         if index > last + 1:
             missing = f"command {last + 1}" if index == last + 2 else f"commands {last + 1} to {index - 1}"
             anomaly, why = "applied-too-early", f"without {missing}"
@@ -289,7 +290,7 @@ def _line_before(name: str, index: int, last: int) -> str:
     return f"{name} {'restarts from' if index <= last else 'installs'} the state after command {index - 1}"
 
 
-@smr_rule("smr.exactly-once", "applied request", method="requests executed, by process and by what its state contains")
+@smr_rule("smr.exactly-once", "applied request", method="each executed request against its replica's state")
 def exactly_once(machines: Machines) -> Finding:
     """A replica never executes a client request that its state already contains."""
     steps = machines.steps

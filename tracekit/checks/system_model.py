@@ -94,6 +94,6 @@ def _remark(facts: Mapping[str, Any]) -> str:
     numbers[0] += f" of {count(facts['processes'], 'process')}"
     how = [f"{number} {verb if way == 'Byzantine' else ''}{way}" for number, way in zip(numbers, ways, strict=True)]
     if ways.get("crashed", 0) > 1 and facts["most_down"]:
-        how[0] += f" (at most {facts['most_down']} at one time)"
+        how[0] += f" (at most {facts['most_down']} at a time)"
     tolerance = "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
     return f"{prefix}{listed(how)}{tolerance}"

@@ -143,17 +143,18 @@ def in_time(d: Delays) -> Iterator[Finding]:
     bounds, total = d.trace.run.bounds, len(arrivals)
     unjudged = arrivals.at[d.skew[sender, receiver] == UNDECLARED]
     undeclared = Statement(
-        Why.UNDECLARED, "nobody declared how far the clocks of its sender and its receiver differ (bounds.skew_ns)"
+        Why.UNDECLARED, "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)"
     )
     yield Finding(total - len(unjudged), undecided=unjudged, why=undeclared)
     late = arrivals.at[d.too_long(arrivals.sent, arrivals.sent + arrivals.delay, sender, receiver)]
     earlier = d.execution.derive(earlier_receipts)
-    why = earlier and earlier.reworded(f"it was late, unless it had been received before as well: {earlier}")
+    why = earlier and earlier.reworded(f"it was late, unless it was also received earlier ({earlier})")
     stable = bounds.get("gst_ns")
     since = "." if stable is None else f", from {duration(stable)} on."
     yield d.forbid(
         "late-message", late,
-        "The message from {send} to {receive} took {delay}. At most {declared} is declared" + since, bool(earlier), why,
+        "The message from {send} to {receive} took {delay}, but the declared bound is {declared}" + since,
+        bool(earlier), why,
         of=total, delay_ns=lambda row, send: int(d.time[row]) - int(d.time[send]),
         declared_ns=lambda row, send: bounds["delay_ns"], sent_ns=lambda row, send: int(d.time[send]),
     )  # fmt: skip
@@ -203,11 +204,11 @@ def fit(d: Delays) -> dict[str, Any]:
 
 def _describe_fit(fit: Mapping[str, Any]) -> str:
     if fit["bound, ns"] < 0:
-        return "by their clocks, every message arrived before it was sent"
+        return "every message is stamped as received before it was sent"
     settled = duration(fit["from, ns"] - fit["first sent, ns"])
-    since = f" from {settled} into the run on" if fit["fits"] == PARTIAL_SYNCHRONY else ""
+    since = f"after the first {settled}, " if fit["fits"] == PARTIAL_SYNCHRONY else ""
     whose = " by the processes' own clocks" if fit["clock"] == "time_ns" else ""
-    return f"every delay at most {duration(fit['bound, ns'])}{since}{whose}"
+    return f"{since}every message arrived within {duration(fit['bound, ns'])}{whose}"
 
 
 def hints(d: Delays) -> list[str]:
@@ -281,7 +282,7 @@ def _equivocations(d: Delays) -> Iterator[str]:
         if len(repeats):
             repeat = "events use" if len(repeats) > 1 else "event uses"
             first = d.event(repeats[0])
-            yield f"equivocation: {len(repeats):,} {repeat} a {what} again with other contents (first: {first})"
+            yield f"equivocation: {len(repeats):,} {repeat} the same {what} with different contents (first: {first})"
 
 
 def _differing(contents: Sequence[AnyColumn], before: Int64, after: Int64) -> Int64:

@@ -169,7 +169,8 @@ def unique(w: Watches) -> Finding:
         name, key, revision = w.name(alike.at[0]), w.keys[alike.key[0]], alike.revision[0]
         return w.violation(
             "watch-event-repeated",
-            f"{name} saw the change of {key} at revision {revision} twice in one watch. A watch reports a change once.",
+            f"{name} saw the change of {key} at revision {revision} twice in one watch. A watch must report each "
+            "change only once.",
             [(at, w.text(at)) for at in alike.at[:2]], facts={"process": name, "key": key, "revision": revision},
         )  # fmt: skip
 
@@ -190,7 +191,7 @@ def ordered(w: Watches) -> Finding:
         return w.violation(
             "watch-event-out-of-order" if watch.event[step] else "watch-progress-out-of-order",
             f"{name} {saw} {revision} {'after' if watch.event[ahead] else how} revision "
-            f"{watch.revision[ahead]}. A watch only moves forward.",
+            f"{watch.revision[ahead]}. A watch must only move forward.",
             [(at, w.text(at)) for at in watch.at[[ahead, step]]], facts={"process": name, "revision": revision},
         )  # fmt: skip
 
@@ -215,8 +216,8 @@ def atomic(w: Watches) -> Finding:
         steps, name = sorted([int(alike.at[0]), int(split.at[case])]), w.name(split.at[case])
         return w.violation(
             "watch-revision-split",
-            f"{name} got the changes of revision {split.revision[case]} in separate responses. A watch reports a "
-            "revision whole, so that a client can resume after it.",
+            f"{name} got the changes of revision {split.revision[case]} in separate responses. A watch must report a "
+            "revision in one response, so that a client can resume after it.",
             [(at, f"{w.text(at)}, in response {response[at]}") for at in steps],
             facts={"process": name, "revision": split.revision[case]},
         )
@@ -242,7 +243,7 @@ def own_keys(w: Watches) -> Finding:
         name, key = w.name(at), w.keys[events.key[foreign[case]]]
         return w.violation(
             "watch-event-unwatched",
-            f"{name} saw a change of {key}, which it does not watch. A watch reports only its own keys.",
+            f"{name} saw a change of {key}, which it does not watch. A watch must report only its own keys.",
             [(step, w.text(step)) for step in (start, at)], facts={"process": name, "key": key},
         )  # fmt: skip
 
@@ -269,7 +270,7 @@ def complete(w: Watches) -> Finding:
         return w.violation(
             "watch-event-missing",
             f"{name} never saw the change of {key} at revision {revision}, although its watch reached revision "
-            f"{watch.revision[passed]}.{others} A watch must report every change of its keys.",
+            f"{watch.revision[passed]}.{others} A watch must report every change to its keys.",
             [(proof, change), *((at, w.text(at)) for at in watch.at[[0, passed - 1, passed]])],
             facts={"process": name, "key": key, "revision": revision, "missed": more + 1},
         )

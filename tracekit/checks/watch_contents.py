@@ -23,7 +23,8 @@ DELETED, UNKNOWN = -2, -1
 FIRST_REVISION = 1
 """The revision of an empty store."""
 UNRECORDED = Statement(
-    Why.EVENTS_MISSING, "no recorded client wrote this value, but another may have (--complete: no event is missing)"
+    Why.EVENTS_MISSING,
+    "no recorded client wrote this value, but another may have (--complete declares that no event is missing)",
 )
 
 

@@ -86,7 +86,7 @@ class Zab(Timeline):
         if "previous" in facts:
             for at, zxid, when in zip(positions, (facts["previous"], facts["zxid"]), ("first", "then"), strict=True):
                 table.add(at, self.name(at), when, zxid)
-            return table.picture("Neighbours in the log")
+            return table.picture("Adjacent log entries")
         disputed = facts.get("extra", facts.get("zxid"))
         for at, zxid, digest in zip(shown.at, map(hex, shown.zxid), shown.digest, strict=True):
             text = describe_transaction(self.trace.fields(int(self.rows[at]))) or "logged"
@@ -138,7 +138,8 @@ def same_transaction(zab: Zab) -> Finding:
         names, zxid = [zab.name(at) for at in pair.at], hex(pair.zxid[0])
         return zab.violation(
             "same-zxid-different-transaction",
-            f"{both(names)} logged different transactions as {zxid}. A zxid names one transaction on all servers.",
+            f"{both(names)} logged different transactions as {zxid}. A zxid must identify the same transaction on all "
+            "servers.",
             [(at, f"{zab.text(at)}, digest {zab.value('zab.digest', at)}") for at in pair.at],
             facts={"zxid": zxid, "processes": names},
             rivals=pair.at,
@@ -155,7 +156,7 @@ def same_transaction(zab: Zab) -> Finding:
     )
 
 
-@log_rule("zab.log-order", "transaction", "zab.zxid", method="neighbours in each log")
+@log_rule("zab.log-order", "transaction", "zab.zxid", method="adjacent entries in each log")
 def log_order(zab: Zab) -> Finding:
     """A server accepts proposals in the order of their zxids."""
     falls = zab.links[zab.links.zxid < zab.links.previous]
@@ -164,7 +165,7 @@ def log_order(zab: Zab) -> Finding:
         name, zxid, previous = zab.name(falls.at[case]), hex(falls.zxid[case]), hex(falls.previous[case])
         return zab.violation(
             "zxid-out-of-order",
-            f"{name} logged {zxid} after {previous}. A server must log transactions in the order of their zxids.",
+            f"{name} logged {zxid} after {previous}. A server must log transactions in zxid order.",
             [(at, zab.text(at)) for at in (falls.before[case], falls.at[case])],
             facts={"process": name, "zxid": zxid, "previous": previous},
         )
@@ -205,6 +206,6 @@ def same_history(zab: Zab) -> Finding:
         undecided=unsure.at,
         why=Statement(
             Why.EVENTS_MISSING,
-            "the logs differ before it, which a snapshot may explain (name data folders that include the snapshots)",
+            "the logs differ before it, which a snapshot may explain (pass data folders that include the snapshots)",
         ),
     )

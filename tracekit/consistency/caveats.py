@@ -54,7 +54,7 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
         return ""
     expected = int(a.equals[entries[0]])
     if expected == ANY:
-        return f"another update of {where}, if it fits the other responses"
+        return f"another update of {where}, if it is consistent with the other responses"
     if expected == ABSENT:
         return f"a delete of {where}"
     again = ((a.effect == expected) & (history.keys[0][a.operation] == history.keys[0][culprit])).any()
@@ -69,7 +69,7 @@ def _clocks(execution: Execution, violation: Violation) -> str:
     searched = SKEW_FACTS & violation.facts.keys()
     skew = violation.facts.get("linearizable_from_skew_ns") if searched else _smallest_margin(execution, violation)
     if skew is None:
-        return "Clock differences cannot explain it." if "linearizable_from_skew_ns" in searched else ""
+        return "Clock skew cannot explain it." if "linearizable_from_skew_ns" in searched else ""
     return f"If the clients' clocks differ by {duration(skew)} or more, this may not be a violation."
 
 

@@ -38,12 +38,14 @@ def judge_with_corrected_clocks(
     result = judge(lenient, options)
     if result.verdict is Verdict.HOLDS and (strict is None or judge(strict, options).verdict is not Verdict.HOLDS):
         sentence = (
-            f"messages show that the clients' clocks differ, and give their offsets only to within {duration(slack)}; "
-            "an error of that size could hide a violation"
+            f"messages show clock skew between the clients, but determine it only to within {duration(slack)}, and an "
+            "error of that size could hide a violation"
         )
         return replace(undecided, reasons=(Statement(Why.CLOCKS_DIFFER, sentence),))
     chosen = f"real time: each client's clock, corrected to within {duration(slack)}"
-    guess = Guess(Assumed.REAL_TIME, chosen, "from the messages, if no clock drifts or jumps", "--skew DURATION")
+    guess = Guess(
+        Assumed.REAL_TIME, chosen, "from the messages, assuming that no clock drifts or jumps", "--skew DURATION"
+    )
     others = (one for one in result.rests_on if code_of(one) is not Assumed.REAL_TIME)
     return replace(result, rests_on=(guess, *others))
 

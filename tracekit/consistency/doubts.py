@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 HARMLESS_FIELDS = frozenset({"lamport", "vclock", "message", "peer", "name", "source", "line"})
 """Fields that no history uses. The same goes for the fields of a domain, whose names contain a dot."""
 
-COMPLETE = "--complete, if the file holds the whole run"
+COMPLETE = "--complete, if the file contains every event of the run"
 """The advice for a file that has no end marker."""
 
 NEW_VALUES = Statement(
-    Assumed.NEW_VALUES, "operations that are not recorded wrote new values, as the recorded ones do (assumed)"
+    Assumed.NEW_VALUES, "unrecorded operations wrote unique values, as the recorded ones do (assumed)"
 )
 """A result that lists this assumption has only violations that additional operations could not explain."""
 
@@ -107,7 +107,7 @@ def doubts_of(execution: Execution) -> Doubts:
             (_events_missing(f"the last events of {listed(early[:3])} are not recorded"), first_to_end(early))
         )
     if absent := _absent_clients(execution):
-        missing.append((_events_missing(f"nothing is recorded of {listed(absent[:3])}"), ALWAYS))
+        missing.append((_events_missing(f"no events are recorded for {listed(absent[:3])}"), ALWAYS))
     if len(after_gaps := _gaps_with_room(execution)):
         in_seq = gaps.in_seq(trace.process[after_gaps])
         assert in_seq is not None, "there are gaps"
@@ -237,7 +237,7 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
     if lost.any():
         first = int(lost.argmax())
         who, receive = trace.processes[sender[first]], trace.event(int(rows[first]))
-        sentence = f"the log of {who} lacks the message that {receive} received from it"
+        sentence = f"the log of {who} lacks the send of the message received at {receive}"
         yield _events_missing(sentence), int(np.where(later, ended, ALWAYS)[lost].min())
 
 

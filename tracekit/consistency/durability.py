@@ -63,7 +63,7 @@ def _why_not(execution: Execution) -> str:
 
 @client_check("consistency.durability", converging, columns=("f", "value"), why_not=_why_not)
 def durability(execution: Execution, options: Options) -> CheckResult:
-    """What was acknowledged is in the last reads."""
+    """Every acknowledged update is present in the final reads."""
     history = execution.derive(history_of)
     if history.choice is None:
         return CheckResult(reasons=(history.undeclared or why_none(history.operations)[0],))
@@ -120,16 +120,16 @@ def _final_reads(subhistories: Subhistories, final: Column | None, budget: Budge
                 broken.append(violation)
             elif history.skew is None:
                 unproven = unproven or judge.violation(part, read) is not None
-    which = "the one that began last" if final is None else "those that the recording calls final"
+    which = "the read that started last" if final is None else "those that are marked final"
     reasons, tried = [], []
     if left:
         reasons.append(budget.spent.reworded(f"{count(left, 'final read')} not checked: {budget.spent}"))
         tried.append(f"--check consistency.durability --budget {max(10 * budget.seconds, 600):g}s")
     elif not compared:
-        why = "no read was answered in the end: read once more when everything has arrived"
+        why = "no final read succeeded; read once more after all updates have propagated"
         reasons.append(Statement(Why.NOT_SETTLED, why))
     if unproven:
-        why = f"{history.operations.real_time.text}: a final read may have begun before the update that it misses"
+        why = f"a final read may have started before the update that it misses ({history.operations.real_time.text})"
         reasons.append(Statement(Why.CLOCKS_DIFFER, why))
         tried.append(GIVE_SKEW)
     return broken, CheckResult(
@@ -187,18 +187,18 @@ def _queue(subhistories: Subhistories) -> Iterator[Broken | Statement]:
     lost = [entry for entry in missing if drains and ended[entry] < a.start[last]]
     excused = len(lost) if (unanswered & (names == "drain")).any() else int((took & unanswered).sum())
     texts = [calls.values.text(calls.given.item(entry)) for entry in lost or missing]
-    clause = f"{count(len(texts), 'acknowledged element')} never came out: {_some(texts)}" if texts else ""
+    clause = f"{count(len(texts), 'acknowledged element')} ({_some(texts)}) never came out" if texts else ""
     if len(lost) > excused:
         text = f"{history.client(a.operation[last])} drained the queue, but {clause}."
-        text += f" Dequeues without an answer explain at most {excused}." if excused else ""
+        text += f" Dequeues without a response explain at most {excused}." if excused else ""
         yield broken_by(
             subhistories, "lost-elements", text, [*lost[:4], last], breaks=last, facts={"elements": texts[:100]}
         )
     elif lost:
-        yield Statement(Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without an answer may explain it")
+        yield Statement(Why.AMBIGUOUS, f"{clause}. A dequeue or a drain without a response may explain it")
     elif missing:
         yield Statement(
-            Why.NOT_SETTLED, f"{clause}. Nobody drained the queue afterwards: end the run with a call `drain`"
+            Why.NOT_SETTLED, f"{clause}. Nobody drained the queue afterward, so end the run with a `drain` call"
         )
 
 
@@ -265,7 +265,7 @@ class _Set:
         if not lost:
             return None
         who, where = history.who(a.operation[read]), subhistories.name(0)
-        how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read before'}"
+        how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
         which = _some(lost)
         clause = f"{which}, which {how}" if len(lost) == 1 else f"{len(lost)} elements that {how}: {which}"
         text = f"{who} read {where} without {clause}."
@@ -323,7 +323,7 @@ class _Counter:
             return None
         else:
             may = either([str(total + one) for one in sums.tolist()])
-        text = f"{subhistories.history.did(a.operation[read])}, but what was acknowledged adds up to {may}."
+        text = f"{subhistories.history.did(a.operation[read])}, but the acknowledged updates add up to {may}."
         return broken_by(
             subhistories, "lost-updates", text, [*np.flatnonzero(done & (by != 0))[-3:].tolist(), read], breaks=read
         )

@@ -10,7 +10,7 @@ from tracekit.history.operations import BEGINNING, Operations, Outcome
 
 MILLISECOND, MINUTE = 10**6, 60 * 10**9
 
-FINER_TIMES = "record finer times, or an index that counts the events in order"
+FINER_TIMES = "record more precise times, or an index that numbers the events in order"
 
 
 def nothing_examined(sentence: str) -> Statement:
@@ -24,7 +24,7 @@ def why_no_response(operations: Operations, otherwise: str) -> Statement:
     if (operations.outcome == Outcome.OK).any():
         return nothing_examined(otherwise)
     if not failed:
-        return nothing_examined("no operation was answered, so nothing says what the system did")
+        return nothing_examined("no operation got a response, so there is nothing to check")
     unknown = f", and the outcome of {total - failed:,} is unknown" if failed < total else ""
     return nothing_examined(f"no operation succeeded ({failed:,} failed{unknown}), so no result can be checked")
 
@@ -47,5 +47,6 @@ def why_no_real_time(operations: Operations) -> Statement | None:
     if not (equal or minutes or milliseconds):
         return None
     return nothing_examined(
-        f"the times are too coarse to order any two of the {count(len(start), 'call')}, so a stale read would not show"
+        f"the timestamps are too coarse to order any two of the {count(len(start), 'call')}, so a stale read would go "
+        "unnoticed"
     )

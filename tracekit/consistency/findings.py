@@ -111,7 +111,7 @@ class Findings:
     def method(self) -> str:
         """Says which method decided how many keys, and why it was chosen."""
         counted = [f"{text}: {n} key{'s' if n > 1 else ''}" for text, n in self.methods.values() if n]
-        return "; ".join(counted) or "nothing to judge"
+        return "; ".join(counted) or "nothing to check"
 
 
 def broken_by(

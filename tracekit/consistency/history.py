@@ -34,8 +34,8 @@ Operation = int | np.integer[Any]
 Tie = tuple[Operation, Operation, Statement]
 """Two operations, and why the first precedes the second. The reason is displayed next to the second."""
 
-BEFORE = Statement(Link.REAL_TIME, "began after that had ended", tie="started after {} finished")
-BEFORE_REVERSED = Statement(Link.REAL_TIME, "ended before that began")
+BEFORE = Statement(Link.REAL_TIME, "started after the other finished", tie="started after {} finished")
+BEFORE_REVERSED = Statement(Link.REAL_TIME, "finished before the other started", tie="finished before {} started")
 READS_FROM = Statement(Link.READS_FROM, "read-from")
 """The reasons why one operation precedes another."""
 
@@ -59,7 +59,7 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
 }
 """For each call: its verb in the present and past tense, and the preposition before the object."""
 
-GIVE_SKEW = "--skew DURATION, if you know how far the clocks differ at most"
+GIVE_SKEW = "--skew DURATION, if you know the maximum clock skew"
 """What to try when nothing bounds the difference between the clients' clocks."""
 
 DESCRIBED_BY_RESULT = frozenset({"read", "dequeue", "pop", "poll", "peek", "drain", "generate"})
@@ -200,7 +200,7 @@ class History:
             old, new = self._pair(operation)
             if outcome == Outcome.FAIL or self.answer(operation) in ("false", "0"):
                 return f"{'did' if past else 'does'} not find {old} in {place}"
-            return f"{'replaced' if past else 'replaces'} {old} by {new} in {place}"
+            return f"{'replaced' if past else 'replaces'} {old} with {new} in {place}"
         if f in VERBS:
             present, ago, where = VERBS[f]
             silent = f in DESCRIBED_BY_RESULT and outcome != Outcome.OK
@@ -249,10 +249,10 @@ class History:
         failed, writes = writes[refused & in_time], writes[~refused]
         others, ties, name = [*failed[:1], *writes][:1], list[Tie](), "unwritten-value"
         if len(failed):
-            text = f"although {self.name(failed[0])} had been answered as failed"
+            text = f"although {self.name(failed[0])} had failed"
             ties = [(failed[0], read, READS_FROM)]
         elif others:
-            text, name = f"but {self.who(others[0])} wrote it only later", "read-before-write"
+            text, name = f"but {self.who(others[0])} did not write it until later", "read-before-write"
             ties = [(read, others[0], BEFORE)]
         else:
             text = "but no recorded operation wrote it"
@@ -305,13 +305,19 @@ class History:
             c[operation] for c in (self.operations.outcome, self.operations.start, self.operations.end)
         )
         if outcome == Outcome.OK:
-            return self.does(operation) + ("" if end <= time else " (still open)" if start <= time else " (later)")
-        return f"{self.does(operation)} ({'answered: failed' if outcome == Outcome.FAIL else 'never answered'})"
+            return self.does(operation) + ("" if end <= time else " (still pending)" if start <= time else " (later)")
+        return f"{self.does(operation)} ({'failed' if outcome == Outcome.FAIL else 'no response'})"
 
 
 def _text(column: Column | None, at: Operation) -> str:
     value = None if column is None else column.at(int(at))
     return "nil" if value is None or value == "null" else str(value)
+
+
+def contradiction(clauses: Sequence[str], why: str) -> str:
+    """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all be true."""
+    facts = f"{', '.join(clauses[:-1])}, and {clauses[-1]}" if len(clauses) > 1 else "".join(clauses)
+    return f"{facts}. {why[0].upper()}{why[1:]}."
 
 
 def either(texts: list[str]) -> str:
@@ -333,7 +339,7 @@ def history_of(execution: Execution) -> History:
     except TracekitError as error:
         if execution.options.model:
             raise
-        why = f"the run declares the model {declared}: {error.summary}"
+        why = f"the run declares the model {declared}, but {error.summary}"
         return History(execution, None, Statement(Why.UNSUPPORTED, why))
     if choice is not None and choice.origin is Chosen.DECLARED and execution.trace.run.model_inferred:
         choice = replace(choice, origin=Chosen.BY_READER)

@@ -106,7 +106,7 @@ def doubtful(choice: Choice, objects: str, value: str | None, written: bool = Fa
     other = Alternative(
         f"the initial value is {empty}", evidence, choice.option(initial=empty), options={"model": model}
     )
-    chosen = f"initial value of {objects}: {value or 'whatever fits'}"
+    chosen = f"initial value of {objects}: {value or 'any value'}"
     return Guess(Assumed.INITIAL_VALUE, chosen, "as first read", choice.option(initial=value or "any"), [other])
 
 

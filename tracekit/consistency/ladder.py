@@ -121,11 +121,11 @@ def expected(model: str) -> frozenset[str]:
     if not names:
         raise TracekitError(
             "TK301",
-            f"no consistency model is named {model}",
+            f"unknown consistency model {model}",
             at="--expect",
             want=", ".join(sorted(rungs)),
             near=nearest(model, rungs),
-            help="tracekit list checks shows all of them",
+            help="tracekit list checks lists them all",
         )
     return names.union(*(implied(name) for name in names if not name.startswith("isolation.")))
 
@@ -189,12 +189,12 @@ def position(results: Iterable[CheckResult]) -> tuple[tuple[str, ...], tuple[str
 
 
 def any_violated(results: Iterable[CheckResult]) -> bool:
-    """Whether some model on the ladder is violated."""
+    """Whether some model in the hierarchy is violated."""
     return any(result.check in RELATED and result.verdict is Verdict.VIOLATED for result in results)
 
 
 def summary(results: Iterable[CheckResult]) -> str:
-    """One line, such as ``sequential holds, linearizable fails: 2 stale reads``; empty if no model was decided."""
+    """One line, such as ``sequential holds, but linearizable does not (1 violation)``; empty if none was decided."""
     results = list(results)
     strongest, weakest = position(results)
     if not strongest and not weakest:
@@ -205,13 +205,14 @@ def summary(results: Iterable[CheckResult]) -> str:
         total = sum(by_name[name].violations_total for name in weakest)
         anomalies = {v.anomaly for name in weakest if name.startswith("isolation.") for v in by_name[name].violations}
         detail = ", ".join(sorted(anomalies)) or count(total, "violation")
-        parts.append(f"{_names(weakest)} {'fail' if len(weakest) > 1 else 'fails'}: {detail}")
+        fails = f"{_names(weakest)} {'do' if len(weakest) > 1 else 'does'} not{'' if strongest else ' hold'}"
+        parts.append(f"{fails} ({detail})")
     stale = by_name.get("consistency.bounded-staleness")
-    behind = f", {stale.remark}" if weakest and stale is not None and stale.remark else ""
+    behind = f"; {stale.remark}" if weakest and stale is not None and stale.remark else ""
     plain = {"isolation.snapshot", "isolation.serializable"}.intersection(strongest)
     if plain and (implied("isolation.causal") | {"isolation.causal"}).intersection(weakest):
-        behind = f" (unlike {_names(plain)}, it includes the order of each client's transactions)"
-    return ", ".join(parts) + behind
+        behind = f"; unlike {_names(plain)}, it requires each client's transactions to take effect in order"
+    return ", but ".join(parts) + behind
 
 
 def _names(names: Iterable[str]) -> str:

@@ -45,7 +45,7 @@ MAX_LISTED = 20
 GUESS_BUDGET_DIVISOR = 4
 """A check of guessed reads-from edges gets the budget divided by this."""
 
-DISTINCT = "record distinct values for writes: then it is decided"
+DISTINCT = "write unique values, which makes the check decidable"
 """The advice when guessing did not help."""
 
 
@@ -71,7 +71,7 @@ def why_not(execution: Execution) -> str:
         return _why_no_order(execution.derive(session_history))
     called, model = sorted(recorded_functions(execution.operations)), execution.derive(history_of).model.name
     if model not in MEMORIES:
-        return f"it judges reads and writes of registers, but the model of this run is {model}"
+        return f"it checks reads and writes of registers, but the model of this run is {model}"
     return f"it needs both reads and writes, but the clients called only {listed(called[:6])}" if called else ""
 
 
@@ -79,7 +79,9 @@ def _why_no_order(history: SessionHistory) -> str:
     if not len(overlapping := history.sessions.overlapping):
         return ""
     first = history.event(overlapping[0])
-    return f"{count(len(overlapping), 'operation')} began while the same client had another one open (first: {first})"
+    return (
+        f"{count(len(overlapping), 'operation')} started while the same client had another one pending (first: {first})"
+    )
 
 
 @immutable
@@ -148,8 +150,9 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
         where = f"{int(sessions.unclear_keys.sum())} of {len(sessions.names)} keys"
         unjudged = Statement(
             Why.UNSUPPORTED,
-            f"{count(many, 'operation')} {'are' if many > 1 else 'is'} neither reads nor writes, or "
-            f"cannot be told apart (first: {event}): reads of {where} are not judged",
+            f"{count(many, 'operation')} cannot be interpreted as "
+            f"{'reads or writes' if many > 1 else 'a read or a write'} (first: {event}), so reads of {where} are not "
+            "checked",
         )
     ambiguity = _ambiguity(history, sessions)
     return SessionHistory(execution, choice, history.undeclared, sessions, ambiguity, unjudged, why, assumes, first)
@@ -192,10 +195,10 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     first = int(reads[0])
     same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
     read, times = sessions.operation[first], int(same.sum())
-    written = f"{times} times" if times > 1 else "though it is the initial value"
+    written = f"{times} times" if times > 1 else "and is also the initial value"
     return Statement(
         Why.AMBIGUOUS,
-        f"which write {count(len(reads), 'read')} returned is open: {history.answer(read)} was written to "
+        f"it is unclear which write {count(len(reads), 'read')} saw, because {history.answer(read)} was written to "
         f"{history.object_name(read)} {written} (repeated values make the problem NP-hard)",
     )
 
@@ -239,7 +242,7 @@ def result_of(history: SessionHistory, findings: SessionFindings, method: str, r
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
     if not reads and not reasons:
-        reasons.append(why_no_response(history.operations, "no read succeeded, so nothing says what the clients saw"))
+        reasons.append(why_no_response(history.operations, "no read succeeded, so there is nothing to check"))
     elif findings.vacuous and not reasons and not total:
         reasons.append(nothing_examined(findings.vacuous))
     # A violation that remains with the most lenient initial values needs no comparison with others.
@@ -276,7 +279,7 @@ def session_check(
         def check(execution: Execution, options: Options) -> CheckResult:
             history = execution.derive(session_history)
             if why := _why_no_order(history):
-                remark = f"{why}: sessions have no order"
+                remark = f"{why}, so session order is not defined"
                 return CheckResult(applicable=False, remark=remark, remarkable=False, facts={"overlapping": why})
             if history.ambiguity and not history.unjudged:
                 other = execution.derive(guess_reads_from)
@@ -322,7 +325,7 @@ def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHisto
     if certificate is not None and "omitted" not in certificate:
         matched = {history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None for r in reads}
         certificate = certificate | {"reads_from": matched}
-    matched_by = f"{len(reads):,} reads of repeated values matched to the write recorded last before each"
+    matched_by = f"{len(reads):,} reads of repeated values each matched to the latest earlier write"
     return replace(
         result,
         method=f"{result.method}; {matched_by}",

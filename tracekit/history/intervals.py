@@ -59,7 +59,7 @@ def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
         try:
             operations.append(Operation(**{**optional, **row}) if isinstance(row, Mapping) else Operation(*row))
         except TypeError:
-            raise _wrong(number, "this is no operation", row, "(client, f, key, value, start, end)") from None
+            raise _wrong(number, "this is not an operation", row, "(client, f, key, value, start, end)") from None
     return {name: [row[place] for row in operations] for place, name in enumerate(Operation._fields)}
 
 
@@ -130,7 +130,9 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
         times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
     except (pa.ArrowException, TypeError, OverflowError):
         raise TracekitError(
-            "TK321", "start and end are no times of one kind", found=f"{starts[0]!r} and {ends[0]!r} in operation 0",
+            "TK321", "start and end are not times of the same type", found=(
+                f"{starts[0]!r} and {ends[0]!r} in operation 0"
+            ),
             want="integers (nanoseconds), floats (seconds) or datetimes, in all operations",
         ) from None  # fmt: skip
     begun, over = times[: len(first)], times[: len(first)].copy()
@@ -173,7 +175,7 @@ def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
         try:
             texts.append(None if value is None else write(plain(value)))
         except TypeError as error:
-            raise _wrong(number, str(error), value, "numbers, text, bytes, or lists and dicts of these") from None
+            raise _wrong(number, str(error), value, "numbers, strings, bytes, or lists and dicts of these") from None
     return pa.array(texts, pa.string())
 
 
@@ -184,9 +186,9 @@ def _among(texts: pa.Array, some: Sequence[str]) -> Bool:
 def _require(fine: Bool, summary: str) -> None:
     if not fine.all():
         want = "(client, f, key, value, start, end)"
-        raise TracekitError("TK321", summary, at=f"operation {int(fine.argmin())}, counted from 0", want=want)
+        raise TracekitError("TK321", summary, at=f"operation {int(fine.argmin())}, counting from 0", want=want)
 
 
 def _wrong(number: int, summary: str, found: Any, want: str) -> TracekitError:
-    at = f"operation {number}, counted from 0"
+    at = f"operation {number}, counting from 0"
     return TracekitError("TK321", summary, at=at, found=reprlib.repr(found), want=want)

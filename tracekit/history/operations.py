@@ -448,6 +448,6 @@ def _client_clocks(trace: Trace, clients: Int64, skew_ns: int, order: Callable[[
     elif domains == 1:
         description = "one shared clock (declared)"
     else:
-        description = f"{domains} clocks without a bound between them (declared)"
+        description = f"{domains} clocks with unbounded skew (declared)"
     overridden = skew_ns not in (0, clocks.declared_ns)
     return TimeSource("time_ns", description, assumed, clocks.bound_ns, refuted, overridden)

@@ -79,7 +79,7 @@ def _foreign_call_error(trace: Trace, row: int, workload: Workload) -> TracekitE
         at=trace.source(row) or trace.event(row),
         found=shorten(f"{call.get('f')} {call.get('value', '')}"),
         want=workload.values,
-        help=f"leave --model out, or name another{hint}",
+        help=f"omit --model, or choose another model{hint}",
     )
 
 
@@ -190,9 +190,9 @@ def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
 
 def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
     """Gives each of these increments its own process. It stands for any other, so its session order proves nothing."""
-    assumption = ("values that no increment answered: written by the earliest increments without an answer",) * bool(
-        calls
-    )
+    assumption = (
+        "values that no increment returned were written by the earliest increments without a response",
+    ) * bool(calls)
     # A client left without events would count as unrecorded.
     calls = [call for call in calls if trace.seq[call.rows[0]]]
     process, seq = trace.process.copy(), trace.seq.copy()

@@ -21,10 +21,10 @@ def without_real_time(execution: Execution) -> Statement | None:
     """Why nobody can tell which transactions ended before others began; None if one can."""
     real_time = execution.operations.real_time
     if not (execution.operations.invoke >= 0).any():
-        return Statement(Why.ORDER_UNKNOWN, "no invocation is recorded, so nothing says when a transaction began")
+        return Statement(Why.ORDER_UNKNOWN, "no invocation is recorded, so it is not known when transactions started")
     if real_time.skew_ns is not None:
         return None
-    why = real_time.description if real_time.refuted else "the clients' clocks differ without a bound"
+    why = real_time.description if real_time.refuted else "the clients' clock skew has no bound"
     return Statement(Why.CLOCKS_DIFFER, why)
 
 
@@ -49,7 +49,7 @@ def on_request(asked: Set[str], execution: Execution) -> dict[str, Check]:
         return {name: checks()[name] for name in names if registers and name.startswith("isolation.")}
     name = next((name for name in COUNTERPARTS if name in names), names[0])
     advice = CheckResult(
-        reasons=(Statement(Why.UNSUPPORTED, "it judges single operations, and this history has transactions"),),
+        reasons=(Statement(Why.UNSUPPORTED, "it checks single operations, but this history has transactions"),),
         tried=(f"--expect {COUNTERPARTS.get(name, 'causal')}, the nearest isolation level",),
     )
     return {name: replace(checks()[name], run=lambda execution, options: advice)}
@@ -59,13 +59,15 @@ def _why_not(execution: Execution) -> str:
     if not len(execution.operations):
         return ""
     model = execution.derive(history_of).model.name
-    return f"it judges transactions, or reads and writes of registers, but the model of this run is {model}"
+    return f"it checks transactions, or reads and writes of registers, but the model of this run is {model}"
 
 
 def default_level(check: str) -> Guess:
     """The assumption that a history of transactions is meant to have this level, because nobody named one."""
     level = check.removeprefix("isolation.")
-    return Guess(Assumed.MODEL, f"isolation level: {level}", "the default; --expect names another", f"--expect {level}")
+    return Guess(
+        Assumed.MODEL, f"isolation level: {level}", "the default; change it with --expect", f"--expect {level}"
+    )
 
 
 def _register(level: Level) -> None:
@@ -87,7 +89,7 @@ def _register(level: Level) -> None:
             if untimed.violations_total:
                 return untimed
         about_clocks = (GIVE_SKEW,) if execution.operations.real_time.refuted else ()
-        tried = (*about_clocks, "--expect strong-session-serializable: the order of each client")
+        tried = (*about_clocks, "--expect strong-session-serializable, which needs only each client's order")
         return CheckResult(reasons=(why,), tried=tried)
 
 

@@ -34,7 +34,7 @@ class Counters:
         self.initial, numbers = int(numbers[-1]), numbers[:-1]
         numbers[(steps.f == F.INCREMENT) & (steps.value == NIL)] = 1
         wrong = (numbers == MAX_AMOUNT) | (self.initial == MAX_AMOUNT)
-        txns.skip(steps.txn[wrong], "with a value of a counter that is no whole number below 2^40")
+        txns.skip(steps.txn[wrong], "with a counter value that is not an integer below 2^40")
         steps = replace(steps, value=numbers)[~isin(steps.key, steps.key[wrong]) & ~txns.failed[steps.txn]]
         read, written = steps.f == F.READ, own_last(steps, steps.f == F.WRITE)
         own = sums(np.where(read, 0, steps.value), np.maximum(written, run_starts(steps)))
@@ -46,7 +46,7 @@ class Counters:
         self.anomalies = {"internal": Anomalies(steps.at, steps.at[written])[forgets]}
         if txns.declared_initial is None and len(self.reads):
             preloaded = self._preloaded(txns)
-            why = "with a read of a counter that may not have begun at 0; record its first value as a write, or say"
+            why = "with a read of a counter that may not have started at 0; record its first value as a write, or use"
             txns.skip(self.reads.txn[preloaded], f"{why} --model rw-register:initial=NUMBER", Why.UNDECLARED)
             self.reads = self.reads[~preloaded]
 

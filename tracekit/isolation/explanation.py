@@ -30,8 +30,10 @@ SENTENCES: Mapping[str, str] = {
     "incompatible-order": "Incompatible order: {who} {did}, and {other} {also}. A list only grows at its end, so one "
     "of the two must begin with the other.",
     "reordered-appends": "Reordered appends: {who} {did}. That is not the order of {other}, which first {also}.",
-    "cyclic-versions": "Cyclic versions: {other} {also}, and after that {who} {did}, which is an earlier version. The "
-    "model's option `keys` says that a key never goes back.",
+    "cyclic-versions": (
+        "Cyclic versions: {other} {also}, and then {who} {did}, which is an earlier version. The model's `keys` option "
+        "says that a key never returns to an earlier version."
+    ),
     "internal": "Internal inconsistency: {who} {also}, and then {did}. A transaction sees its own changes.",
     "future-read": "Future read: {who} {did}, before it {also} itself.",
     "G1a": "Aborted read (G1a): {who} {did}. {other} {also}, but aborted.",
@@ -45,16 +47,16 @@ SENTENCES: Mapping[str, str] = {
 """The anomalies that two steps prove, most severe first."""
 
 PATTERNS: Mapping[str, str] = {
-    "dirty write": "the writes of {all} took effect in contradicting orders",
+    "dirty write": "the writes of {all} took effect in conflicting orders",
     "circular information flow": "{all} depend on each other's writes",
     "fractured read": "{last} saw one write of {first} and missed another",
     "missed own write": "{last} missed a write of {first}, an earlier transaction of its own client",
     "causality violation": "{last} saw an effect of {first}, but missed a write of {first} itself",
-    "stale read": "{last} missed a write of {first}, which had committed before {last} began",
+    "stale read": "{last} missed a write of {first}, which had committed before {last} started",
     "read skew": "{last} missed a write of {first}, although it comes after {first}",
     "long fork": "two readers saw two writes in opposite orders",
     "write skew": "{all} missed each other's writes",
-    "phantom": "a scan missed a change of its range that it must have seen",
+    "phantom": "a scan missed a change to its range that it should have seen",
     "cycle of dependencies": "{first} must come both before and after {last}",
 }
 """The common names of cycles, with their descriptions. The last transaction is the one that missed a write."""
@@ -97,14 +99,14 @@ class _WitnessBuilder:
         if edge.kind == Kind.SESSION:
             why = "the same client ran them in this order"
         elif edge.kind == Kind.REALTIME:
-            why = f"{tail} had committed when {head} began"
+            why = f"{tail} committed before {head} started"
         elif edge.kind == Kind.WR:
             why = f"{self.did(edge.at)}, and {self.did(edge.to, edge.at)}"
         elif edge.kind == Kind.RW:
-            why = f"{self.did(edge.at)}; {self.did(edge.to)} after that"
+            why = f"{self.did(edge.at)}, and later {self.did(edge.to)}"
         else:
             shows = "" if edge.via == NONE else f", since {self.did(edge.via, edge.at, edge.to)}"
-            why = f"{self.did(edge.at)}; {self.did(edge.to)} after that{shows}"
+            why = f"{self.did(edge.at)}, and later {self.did(edge.to)}{shows}"
         return f"{tail} before {head}: {why}."
 
     def violation(self, anomaly: str, summary: str, facts: Mapping[str, Any], cycle: Cycle | None = None) -> Violation:
@@ -114,7 +116,7 @@ class _WitnessBuilder:
             for txn in lines
         ]
         ties: dict[tuple[int, int, Statement], dict[str, Any]] = {}
-        for group, lead in ((cycle.edges, ""), (cycle.grounds, "This rests on ")) if cycle else ():
+        for group, lead in ((cycle.edges, ""), (cycle.grounds, "This follows from ")) if cycle else ():
             for edge in (group[row] for row in np.flatnonzero(isin([group.tail, group.head], list(lines)).all(0))):
                 tail, head, text = int(edge.tail), int(edge.head), lead + self.sentence(edge)
                 ends = {"from": txns.event(tail), "to": txns.event(head)}
@@ -139,7 +141,7 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
     did, also = txns.describe(at, steps[0]), txns.describe(steps[0], at)
     sentence = SENTENCES[anomaly]
     if anomaly == "thin-air-read" and txns.steps.f[at] != F.READ:
-        sentence = "Thin-air read: {who} {did}, but no values that were written allow that."
+        sentence = "Thin-air read: {who} {did}, but no written value explains that."
     summary = sentence.format(who=builder.who(at), did=did, other=builder.who(steps[0]), also=also)
     return builder.violation(
         anomaly, summary, {"key": txns.keys.text(txns.steps.key[at]), "rules_out": ruled_out(anomaly)}
@@ -165,13 +167,17 @@ def of_cycle(versions: Versions, cycle: Cycle, by_visibility: bool) -> Violation
     happened = PATTERNS[pattern].format(all=everybody, first=names[0], last=names[-1])
     summary = f"{pattern.capitalize()} ({kind}): {happened}."
     if guessed:
-        summary += " The reads do not show which writes they saw: this is one way, and all others have cycles too."
+        summary += (
+            " The reads do not show which writes they saw. This is one possibility, and all others have cycles too."
+        )
     elif not cycle.evident and Kind.RW not in ring.kind:
-        summary += " This order of writes is not recorded: it follows from what this level demands of reads."
+        summary += " This order of writes is not recorded. It follows from what this level requires of reads."
     if len(members) < len(ring):
         summary += f" The {count(len(ring) - len(members), 'transaction')} in the middle of the cycle are not listed."
     if by_visibility and Kind.SESSION in every.kind:
-        summary += " This level includes the order of each client's transactions; snapshot and serializable do not."
+        summary += (
+            " Unlike snapshot and serializable, this level requires each client's transactions to take effect in order."
+        )
     anomaly = pattern.replace(" ", "-") if by_visibility and not cycle.evident else kind
     facts = {"pattern": pattern, "length": len(ring)} | ({"rules_out": ruled_out(kind)} if cycle.evident else {})
     return builder.violation(anomaly, summary, facts, cycle)
@@ -188,7 +194,7 @@ def of_conflict(txns: Transactions, steps: Int64) -> Violation:
         len(steps) > 4
     )
     summary = (
-        f"No order of the transactions explains that {listed(clauses)}. Each order fails in a way of its own, so no "
+        f"No order of the transactions explains why {listed(clauses)}. Each order fails for a different reason, so no "
     )
     return builder.violation("no-commit-order", summary + "single cycle shows it.", {"steps": len(steps)})
 

@@ -67,9 +67,9 @@ class Lists:
         times = lookup(names[lasts], names)[1]
         twice, other = lasts & (times > 1), ~appended & (steps.f != F.READ)
         txns.skip(steps.txn[twice], "with an element that is appended to its list more than once", Why.AMBIGUOUS)
-        txns.skip(steps.txn[other], "with another change of a list than append")
+        txns.skip(steps.txn[other], "that change a list other than by appending")
         shapeless = (steps.f == F.READ) & (steps.value != NIL) & ~txns.values.matching(r"^\[", steps.value)
-        txns.skip(steps.txn[shapeless], "with a read that returned no list, of a key that is appended to")
+        txns.skip(steps.txn[shapeless], "with a read of a list that did not return a list")
         return steps[~shapeless & ~isin(steps.key, steps.key[twice | other]) & ~(appended & ~lasts & (times > 0))]
 
     def _committed(self, lists: MicroOps) -> tuple[Int64, Int64]:

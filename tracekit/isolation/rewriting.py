@@ -72,7 +72,7 @@ def expand_steps(
                 raise TooManyReadsError
             new = list(expand(at, f, key, value))
         except TooManyReadsError:
-            why = f"whose scans or reads of sets lie beyond the limit of {most:,} comparisons"
+            why = f"whose scans or set reads exceed the limit of {most:,} comparisons"
             if most < MAX_READS:
                 txns.skip(old.txn[row:], f"{why}, which a larger --budget raises", Why.BUDGET)
             else:
@@ -83,7 +83,7 @@ def expand_steps(
             malformed += [] if txns.failed[txn] else [txn]
         made.extend(chain.from_iterable(new))
         sizes[row] = len(new)
-    txns.skip(np.array(malformed), "with a cas, a scan or a read of a set in a form that is not known")
+    txns.skip(np.array(malformed), "with a cas, scan or set read in an unknown form")
     return steps[~chosen] + MicroOps(old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T)
 
 
@@ -110,7 +110,7 @@ def _sets(txns: Transactions, steps: MicroOps) -> MicroOps:
     steps = replace(steps, f=np.where((steps.f == F.ADD) & isin(steps.key, steps.key[numbers]), F.INCREMENT, steps.f))
     changes = steps[(steps.f == F.ADD) | (steps.f == F.REMOVE)]
     mixed = isin(steps.key, changes.key) & ~isin(steps.f, (F.READ, F.ADD, F.REMOVE, F.SCAN))
-    txns.skip(steps.txn[mixed], "with another change of a set than add or remove")
+    txns.skip(steps.txn[mixed], "that change a set other than by add or remove")
     steps = replace(steps, f=np.where(isin(steps.key, steps.key[mixed]), F.UNKNOWN, steps.f))
     elements: dict[int, dict[str, int]] = defaultdict(dict)
 

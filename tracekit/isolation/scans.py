@@ -66,7 +66,7 @@ class Scans:
         self._key_text, self._parsed_key = cache(txns.keys.text), cache(txns.keys.parsed)
         self._index(steps[steps.f != F.SCAN] + returned)
         self.steps = expand_steps(txns, steps, steps.f == F.SCAN, self._reads)
-        why = "with a scan that found a key which nobody had written; record the values that scans find, or say"
+        why = "with a scan that found a key which nobody had written; record the values that scans find, or use"
         txns.skip(txns.steps.txn[self._preloaded], f"{why} --model rw-register:initial=VALUE", Why.UNDECLARED)
 
     def _index(self, steps: MicroOps) -> None:

@@ -126,7 +126,7 @@ class Transactions:
             acknowledges = np.append(numbers_of(pc.is_in(self.values.recorded, pa.array(ACKNOWLEDGEMENTS))), True)
             another = stores & (answer != argument) & ~acknowledges[answer]
             if are_exceptions(another, stores & (answer == argument)):
-                self.skip(plain[another], "whose response names another value than was written", Why.CONTRADICTORY)
+                self.skip(plain[another], "whose response names a different value than was written", Why.CONTRADICTORY)
         value = np.append(value, np.where(by_answer, answer, argument))
         columns: Any = np.arange(len(f), dtype=np.int32), np.concatenate([txn, plain], dtype=np.int32), f, key, value
         self.steps = MicroOps(*columns)
@@ -150,11 +150,11 @@ class Transactions:
         blank &= ~self.answered[steps.txn]
         counts = ~self.failed[steps.txn]
         self.unreadable_from = int(self.start[steps.txn[(unknown | blank) & counts]].min(initial=NEVER))
-        why = "with a step that is no known micro-operation [f key value]"
+        why = "with a step that is not a known micro-operation [f key value]"
         self.skip(steps.txn[unknown & ~blank & counts], why)
         self.skip(np.flatnonzero(self.ok & ~self.answered), "without a record of what was read", Why.FIELD_MISSING)
         doubtful = self.execution.operations.doubtful
-        self.skip(np.flatnonzero(doubtful), "whose invocation and completion do not fit together", Why.CONTRADICTORY)
+        self.skip(np.flatnonzero(doubtful), "whose invocation and response do not match", Why.CONTRADICTORY)
 
     def _note_mismatches(self, offsets: Int64, items: Mapping[str, Column], present: Bool) -> None:
         """Notes the committed transactions whose response lists other steps than their invocation. O(steps).
@@ -180,7 +180,7 @@ class Transactions:
                     compared &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))
                 places = np.flatnonzero(compared)
                 differs[places] |= self._differ(name, column, step[places], (step + shift)[places])
-        why = "whose response lists other steps than the invocation"
+        why = "whose response lists different steps than the invocation"
         self.skip(np.append(both[of[differs]], both[surplus < 0]), why, Why.CONTRADICTORY)
 
     @staticmethod
@@ -221,9 +221,7 @@ class Transactions:
         overlapped = np.flatnonzero(self.ok & ~self.in_session)
         if not len(overlapped):
             return []
-        why = (
-            f"the client of {self.event(overlapped[0])} ran several transactions at a time, so their order is not known"
-        )
+        why = f"the client of {self.event(overlapped[0])} ran several transactions at once, so their order is not known"
         return [Statement(Why.ORDER_UNKNOWN, why)]
 
     @cached_property

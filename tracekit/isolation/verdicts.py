@@ -46,7 +46,7 @@ def judge(execution: Execution, level: Level, options: Options) -> CheckResult:
         reasons = (_why_vacuous(versions, level),)
     # A violation that remains with the most lenient initial values needs no comparison with others.
     assumes = [one.with_alternatives(()) if total and isinstance(one, Guess) else one for one in versions.assumes]
-    advice = ("--budget 10m", "--model rw-register:keys=linearizable, if that is so")
+    advice = ("--budget 10m", "--model rw-register:keys=linearizable, if each key is linearizable")
     result = CheckResult(
         examined={"transactions": int(txns.ok.sum()), "micro-operations": int(txns.ok[txns.steps.txn].sum())},
         violations=tuple(violations),
@@ -64,7 +64,7 @@ def _why_vacuous(versions: Versions, level: Level) -> Statement | None:
     """The reason if nothing in the history could have broken the level."""
     operations = versions.txns.execution.operations
     if not versions.observed:
-        return why_no_response(operations, "no committed transaction read anything, so every order of them fits")
+        return why_no_response(operations, "no committed transaction read anything, so every order is valid")
     return why_no_real_time(operations) if level.real_time and len(versions.writes) else None
 
 

@@ -66,7 +66,7 @@ class Versions:
         self.ambiguous = bool((self.reads.writer == NONE).any() or len(self.counters.reads))
         if self.ambiguous:
             guarded = steps.txn[(steps.f == F.READ) & ~self.committed[steps.txn] & ~txns.failed[steps.txn]]
-            why = "with a cas or an insert and no answer, where reads may have seen several writes"
+            why = "with a cas or an insert and no response, where reads may have seen several writes"
             txns.skip(guarded, why, Why.AMBIGUOUS)
         self.order = of_lists.order + self._order_by_numbers()
         assumed, going_back = self._order_by_assumption(choice.settings.get("keys") if choice else None)
@@ -101,7 +101,7 @@ class Versions:
         txns, reader = self.txns, self.txns.steps.txn[anomalies.at]
         anomalies, reader = anomalies[self.committed[reader]], reader[self.committed[reader]]
         if name == "garbage-read" and txns.any_initial:
-            why = "that read elements which a list may have had at first; record them as appends"
+            why = "that read elements which a list may have held initially; record them as appends"
             txns.skip(reader, why, Why.EVENTS_MISSING)
             return anomalies[:0]
         if name not in UNWRITTEN or txns.unreadable_from == NEVER:
@@ -144,7 +144,7 @@ class Versions:
         version = self.txns.version[self.writes.at]
         numbered = (version >= 0) & self.txns.ok[self.writes.txn]
         if numbered.any():
-            self._assume_order("the numbers that the store gave them")
+            self._assume_order("the store's version numbers")
         writes = self.writes[numbered]
         earlier, later = directly_before(writes.key, version[numbered], version[numbered])
         return between(Kind.WW, writes[earlier], writes[later])
@@ -152,9 +152,9 @@ class Versions:
     def _order_by_assumption(self, keys: str | None) -> tuple[Edges, dict[str, Anomalies]]:
         """The version order that follows from the user's assumption about single keys, and the reads that break it."""
         if keys == "sequential":
-            self._assume_order("a client's reads and writes of one key take effect in turn (keys=sequential)")
+            self._assume_order("a client's reads and writes of one key take effect in program order (keys=sequential)")
         elif keys == "linearizable" and self.skew is not None:
-            self._assume_order("reads and writes of one key take effect in real time (keys=linearizable)")
+            self._assume_order("reads and writes of one key take effect in real-time order (keys=linearizable)")
         else:
             return edges(Kind.WW, [], []), {}
         order, going_back = key_order(self.txns, self.writes, self.reads, by_client=keys == "sequential")

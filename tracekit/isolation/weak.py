@@ -53,7 +53,7 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
         budget.take(SETUP_STEPS + 2 * (len(ambiguous) + len(versions.writes)))
         if budget.left > 0 and (tried := _decide(versions, guessed, level, budget)).order is not None:
             return tried
-    why = f"it is open which writes {count(len(ambiguous), 'read')} saw (first: {txns.event(ambiguous.min())})"
+    why = f"it is unclear which writes {count(len(ambiguous), 'read')} saw (first: {txns.event(ambiguous.min())})"
     return replace(decision, reason=Statement(Why.AMBIGUOUS, f"{why}; write each value once, or append to lists"))
 
 

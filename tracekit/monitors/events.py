@@ -131,7 +131,7 @@ class Table:
         if field in names or not names:
             return field
         if len(names) > 1:
-            raise NotRecorded(f'{field} may mean {" or ".join(names)}: write it in full, as in event["{names[0]}"]')
+            raise NotRecorded(f'{field} may mean {" or ".join(names)}; write it in full, as in event["{names[0]}"]')
         return names[0]
 
     def _values(self, name: str, rows: Int64) -> list[Any]:
@@ -183,7 +183,7 @@ class Event:
         value = self._table.column(field)[self._number]
         if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):  # nil is a value.
             recorded = {name.rpartition(".")[2]: name for name in self._table.trace.fields(rows_of(self)[1])}
-            near = "".join(f" ({recorded[name]} is)" for name in nearest(field, recorded, 1))
+            near = "".join(f" (did you mean {recorded[name]}?)" for name in nearest(field, recorded, 1))
             raise NotRecorded(f"{field} is not recorded at {self}{near}")
         return value
 

@@ -37,9 +37,9 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
     for at, (_, hidden) in enumerate(steps[-MAX_EVENTS:]):
         if hidden:
             taken = [action if times == 1 else f"{times} × {action}" for action, times in Counter(hidden).items()]
-            rows[at] = (rows[at][0], f"{rows[at][1]} (hidden before it: {', '.join(taken)})")
+            rows[at] = (rows[at][0], f"{rows[at][1]} (preceded by hidden actions: {', '.join(taken)})")
     extent = f"{search.longest:,} of {count(search.schedule.certain, 'event')}{f' of {part}' if part else ''}"
-    summary = f"{_sentence(refusals[0].reason)} The specification explains {extent}, but then not {event}."
+    summary = f"{_sentence(refusals[0].reason)} The specification explains {extent}, but cannot explain {event}."
     facts = {
         "part": part,
         "explained": search.longest,

@@ -31,13 +31,13 @@ def load(sources: Sequence[MonitorSource]) -> dict[str, Check]:
     for source in sources:
         for monitor in _in_file(os.fspath(source)) if isinstance(source, str | os.PathLike) else [source]:
             if not is_monitor(monitor):
-                raise _unusable("this is no monitor", "monitors", repr(monitor), WANTED)
+                raise _unusable("this is not a monitor", "monitors", repr(monitor), WANTED)
             own = (monitor.function if isinstance(monitor, Rule) else monitor).__name__
             if not isinstance(monitor, Rule) and not monitor._actions:
                 raise _unusable(f"{own} has no @action", str(source), None, WANTED)
             name = "monitor." + re.sub(r"_|(?<=[a-z0-9])(?=[A-Z])", "-", own.strip("_")).lower()
             if found.setdefault(name, monitor) is not monitor:
-                raise _unusable("two monitors have the same name", name, own, "a name of its own for each")
+                raise _unusable("two monitors have the same name", name, own, "a unique name for each")
     # A monitor that matches no event is unknown, so that a mistyped name cannot pass.
     return {n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True) for n, m in found.items()}
 

@@ -147,7 +147,9 @@ class Search:
         given = action(state, *event)
         for after in given if isinstance(given, Iterable) else (given,):
             if not isinstance(after, Specification):
-                raise TypeError(f"{action.__name__} gave {after!r}, which is no state: return self, or self.but(...)")
+                raise TypeError(
+                    f"{action.__name__} returned {after!r}, which is not a state; return self, or self.but(...)"
+                )
             yield after
             self.budget.take(STEPS_PER_CALL)
             if self.budget.left <= 0:

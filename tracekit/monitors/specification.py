@@ -80,7 +80,7 @@ class Specification:
         values.update(vars(self))
         for name, value in changes.items():
             if name not in values:
-                raise TypeError(f"{name} is no variable: declare it with a type, as in `{name}: int = 0`")
+                raise TypeError(f"{name} is not a variable; declare it with a type, as in `{name}: int = 0`")
             values[name] = _freeze(value)
         return state
 
@@ -101,7 +101,7 @@ class Specification:
         raise NotImplementedError
 
     def __setattr__(self, name: str, value: Any) -> NoReturn:
-        raise TypeError(f"a state never changes: return self.but({name}=...)")
+        raise TypeError(f"states are immutable; return self.but({name}=...)")
 
     def __eq__(self, other: object) -> bool:
         return type(other) is type(self) and vars(other) == vars(self)
@@ -130,7 +130,7 @@ class _Map(Record):
         return _Map({**self, **_freeze(other)})
 
     def _frozen(self, *arguments: Any, **named: Any) -> NoReturn:
-        raise TypeError("a state never changes: return self.but(variable=self.variable | {key: value})")
+        raise TypeError("states are immutable; return self.but(variable=self.variable | {key: value})")
 
     __ior__ = __or__
     __setitem__ = __delitem__ = update = pop = popitem = setdefault = clear = _frozen
@@ -144,5 +144,5 @@ def _freeze(value: Any) -> Any:
     if isinstance(value, list):
         return tuple(map(_freeze, value))
     if compared_by_identity(value):
-        raise TypeError(f"a {type(value).__name__} could change: make it a NamedTuple or a frozen dataclass")
+        raise TypeError(f"a {type(value).__name__} is mutable; make it a NamedTuple or a frozen dataclass")
     return frozenset(value) if isinstance(value, set) else value

@@ -88,7 +88,9 @@ def as_check(name: str, monitor: Monitor) -> Check:
             findings.note(reasons=[Statement(Why.FIELD_MISSING, str(error))])
         except OutOfTime:
             findings.note(
-                reasons=[Statement(Why.BUDGET, f"it was stopped after {seconds:g} s: its code may loop for ever")]
+                reasons=[
+                    Statement(Why.BUDGET, f"it was stopped after {seconds:g} s, so its code may have an infinite loop")
+                ]
             )
         except MemoryError:
             raise
@@ -130,10 +132,12 @@ def _validate(
     used = {method for methods in actions.values() for method in methods}
     idle = [method.__name__ for method in dict.fromkeys(declared) if method not in used]
     windows, clock = _windows(execution, specification, list(actions))
-    findings.result = replace(findings.result, method="search for a behaviour of your specification")
+    findings.result = replace(findings.result, method="search for a behavior of your specification")
     findings.note(rests_on=[Statement(Assumed.REAL_TIME, f"time windows: {clock}")])
     if idle:
-        findings.note(rests_on=[Statement(Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event fits)")])
+        findings.note(
+            rests_on=[Statement(Assumed.COVERAGE, f"{name}: {listed(idle)} never happened (no event matches)")]
+        )
     compared: dict[str, bool] = {}
     for label, part in partition(list(actions), specification._per).items():
         search = Search(Schedule(part, windows), actions, budget)
@@ -183,7 +187,7 @@ def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
     """Starts the findings with the flaws of the recording."""
     unreadable = execution.derive(Gaps).skipped(lambda field: True)
     if not unreadable and any(map(is_operation, events)) and (flaws := execution.operations.problems):
-        unreadable = Statement(Why.CONTRADICTORY, f"the history has a flaw ({next(iter(flaws))})")
+        unreadable = Statement(Why.CONTRADICTORY, f"the history is malformed ({next(iter(flaws))})")
     result = CheckResult({"events": len(events)}, reasons=(unreadable,) if unreadable else ())
     return Findings(visible_gap(execution, unreadable), result, execution.options.listed)
 
@@ -192,7 +196,9 @@ def _describe_no_match(execution: Execution, patterns: Sequence[Pattern]) -> str
     columns = (execution.trace.get("name"), execution.trace.get("f"))
     names = [text for c in columns if c is not None and c.texts is not None for text in islice(texts_of(c), 1000)]
     near = dict.fromkeys(n for pattern in patterns for name in pattern.names for n in nearest(name, names, 1))
-    return f"no event fits {'; '.join(map(str, patterns))}" + (f" (the run has {listed(list(near))})" if near else "")
+    return f"no event matches {'; '.join(map(str, patterns))}" + (
+        f" (the run has {listed(list(near))})" if near else ""
+    )
 
 
 def _statement(monitor: Monitor) -> str:

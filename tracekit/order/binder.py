@@ -123,7 +123,7 @@ class Binder:
             sender, receiver = (self.process(FieldOf("", name, term.at)) for name in term.channel)
             chosen = self.trace.process[known.sends] == sender
             if bool((chosen & (known.receivers < 0)).any()):
-                why = f"some messages of {term.channel[0]} never arrived, and do not say to whom they were sent (peer)"
+                why = f"some messages of {term.channel[0]} never arrived, and do not name their receiver (peer)"
                 reason = reason or Statement(Why.FIELD_MISSING, why)
             chosen &= known.receivers == receiver
         amount = np.ones(len(known.sends), np.int64)
@@ -152,7 +152,7 @@ class Binder:
         if column.values.dtype != np.int64:
             used = column.values[column.present]
             if not bool((np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)).all()):
-                raise_error(self.text, field.at, f"{field.name} is not always a whole number", want="whole numbers")
+                raise_error(self.text, field.at, f"{field.name} is not always an integer", want="integers")
         return column
 
     def _bind_count(self, count: Count) -> tuple[Local, ...]:
@@ -188,7 +188,7 @@ class Binder:
         if column is None:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
             near, some = nearest(field.name, names), ", ".join(sorted(names)[:8])
-            quotes = "" if "." in field.name else f'a text stands in quotes: "{field.name}"'
+            quotes = "" if "." in field.name else f'if this is a string, put it in quotes: "{field.name}"'
             raise_error(self.text, field.at, f"the trace has no field {field.name}", want=some, near=near, help=quotes)
         return column
 
@@ -216,7 +216,7 @@ class Binder:
             isinstance(value, bool) if kind == "bool" else isinstance(value, str) if kind == "text" else _number(value)
         )
         if value is None or not fits or (ordered and kind != "number"):
-            wanted = {"text": "== or != with a text", "bool": "== or != with True or False"}.get(
+            wanted = {"text": "== or != with a string", "bool": "== or != with True or False"}.get(
                 kind, "a number below 2^63"
             )
             summary = f"{comparison.left.name} is {_WORDS[kind]} and cannot be compared like this"
@@ -238,7 +238,7 @@ class Binder:
                 f"{comparison.left.name} is {_WORDS[_kind(a)]}, {comparison.right.name} is {_WORDS[_kind(b)]}: "
                 f"they cannot be compared with {comparison.operator}"
             )
-            raise_error(self.text, comparison.at, summary, want="two numbers, or == and != of two texts")
+            raise_error(self.text, comparison.at, summary, want="two numbers, or two strings with == or !=")
         if a is not b and a.texts is not None and b.texts is not None:
             codes = {text: code for code, text in enumerate(a.texts.to_pylist())}
             table = np.array([codes.get(text, -2) for text in b.texts.to_pylist()] + [-1])
@@ -246,7 +246,7 @@ class Binder:
         return left, right
 
 
-_WORDS = {"text": "text", "bool": "true or false", "number": "a number"}
+_WORDS = {"text": "a string", "bool": "true or false", "number": "a number"}
 
 
 def _kind(column: Column) -> str:

@@ -44,7 +44,9 @@ class Cut:
     def __post_init__(self) -> None:
         sizes = np.diff(self.order.program.starts)
         if self.counts.shape != sizes.shape or bool(((self.counts < 0) | (self.counts > sizes)).any()):
-            raise ValueError(f"a cut needs one count a process, from 0 to {sizes.tolist()}; {self.counts.tolist()}")
+            raise ValueError(
+                f"a cut needs one count per process, from 0 to {sizes.tolist()}, but got {self.counts.tolist()}"
+            )
 
     def __repr__(self) -> str:
         return f"<Cut {dict(zip(self.order.trace.processes, self.counts.tolist(), strict=True))}>"
@@ -166,7 +168,9 @@ class Cut:
 def _require_known(order: HappensBefore, names: Iterable[str]) -> None:
     unknown = sorted(set(names) - set(order.trace.processes))
     if unknown:
-        raise ValueError(f"no process has the name {', '.join(unknown)}: {', '.join(order.trace.processes)}")
+        raise ValueError(
+            f"there is no process named {', '.join(unknown)}; the processes are {', '.join(order.trace.processes)}"
+        )
 
 
 def _some(edges: Edges, chosen: NDArray[np.bool_]) -> Edges:

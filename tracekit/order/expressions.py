@@ -282,7 +282,7 @@ class _Reader:
         if isinstance(right, Count) or (isinstance(left, Literal) and isinstance(right, FieldOf)):
             left, right, name = right, left, MIRRORED[name]
         if isinstance(left, Count) and not (isinstance(right, Literal) and type(right.value) is int):
-            self.refuse(where, "a count can only be compared with a whole number", 'count(raft.role == "leader") >= 2')
+            self.refuse(where, "a count can only be compared with an integer", 'count(raft.role == "leader") >= 2')
         if isinstance(left, Literal):
             self.refuse(where, "this compares two constants", 'a field: raft.role["n1"] == "leader"')
         assert not isinstance(right, Count), "it was put to the left, or refused"
@@ -294,7 +294,7 @@ class _Reader:
             left, right, name = right, left, MIRRORED[name]
         assert not isinstance(left, Literal), "one of the two is a total"
         if isinstance(right, Literal) and type(right.value) is not int:
-            self.refuse(where, "a total can only be compared with a whole number", "in_flight() <= 10")
+            self.refuse(where, "a total can only be compared with an integer", "in_flight() <= 10")
         total = self.summed(left, where).plus(self.summed(right, where).times(-1))
         if not total.terms:
             self.refuse(where, "this compares two constants", "in_flight() <= 10")
@@ -310,9 +310,7 @@ class _Reader:
             return Total((Term("field", 1, operand.at, operand.name, operand.process),), 0, operand.at)
         if isinstance(operand, Literal) and type(operand.value) is int and abs(operand.value) < MAX_NUMBER:
             return Total((), operand.value, operand.at)
-        return self.refuse(
-            where, "this cannot be added", "whole numbers, sum(...), in_flight(...), fields of a process"
-        )
+        return self.refuse(where, "this cannot be added", "integers, sum(...), in_flight(...), fields of a process")
 
     def total(self, node: ast.expr) -> Total:
         """Reads a total on its own."""
@@ -331,7 +329,7 @@ class _Reader:
             left, right = self.total(node.left), self.total(node.right)
             if isinstance(node.op, ast.Mult):
                 if left.terms and right.terms:
-                    self.refuse(node, "a term can only be multiplied by a whole number", '2 * in_flight("n1", "n2")')
+                    self.refuse(node, "a term can only be multiplied by an integer", '2 * in_flight("n1", "n2")')
                 total = right.times(left.constant) if right.terms else left.times(right.constant)
             else:
                 total = left.plus(right if isinstance(node.op, ast.Add) else right.times(-1))
@@ -369,7 +367,7 @@ class _Reader:
             )
         name = self.name(node)
         if inside and process is not None:
-            self.refuse(node, "a field has no process here", ALONE)
+            self.refuse(node, "a field cannot name a process here", ALONE)
         if not inside and process is None:
             counted = f"count({name}) >= 1" if name == UP else f"count({name} == ...) >= 1"
             raise_error(
@@ -377,7 +375,7 @@ class _Reader:
                 self.place(node),
                 f"{name} needs a process",
                 want=f'{name}["n1"], or {counted}',
-                help="" if "." in name or name == UP else f'if this is a text, put it in quotes: "{name}"',
+                help="" if "." in name or name == UP else f'if this is a string, put it in quotes: "{name}"',
             )
         return FieldOf(name, process, self.place(node))
 
@@ -399,7 +397,7 @@ class _Reader:
         if inside:
             self.refuse(node, "functions are not supported here", ALONE)
         if node.keywords or any(isinstance(argument, ast.Starred) for argument in node.args):
-            self.refuse(node, f"{name}(...) takes no named arguments and no lists of them")
+            self.refuse(node, f"{name}(...) takes no keyword or starred arguments")
         if name == "in_flight":
             return self.in_flight(node)
         if len(node.args) != 1:
@@ -418,7 +416,7 @@ class _Reader:
             return self.one(Term("in_flight", 1, at, channel=(names[0], names[1])))
         if len(node.args) != 1 or names:
             self.refuse(
-                node, "in_flight(...) takes nothing, a field, or a sender and a receiver", 'in_flight("n1", "n2")'
+                node, "in_flight(...) takes no arguments, a field, or a sender and a receiver", 'in_flight("n1", "n2")'
             )
         return self.one(Term("in_flight", 1, at, self.bare(node.args[0])))
 

@@ -195,12 +195,12 @@ class HappensBefore:
         if not len(self.receives):
             why = "no message has both a recorded send and a recorded receipt"
             if doubtful:
-                why = f"{count(doubtful, 'message event')} could not be matched: earlier ones may be missing"
+                why = f"{count(doubtful, 'message event')} could not be matched, because earlier ones may be missing"
             return f"within processes only ({why})"
         if self.messages.identified:
             unknown = int(np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0)))
             return "message ids" + (f" ({unknown:,} receives have no recorded send)" if unknown else "")
-        left_out = f"; {doubtful:,} left out, because others before them may be missing" if doubtful else ""
+        left_out = f"; {doubtful:,} left out, because earlier ones may be missing" if doubtful else ""
         return f"k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
 
     @cached_property
@@ -414,7 +414,7 @@ class HappensBefore:
         if self.origin is Origin.DECLARED:
             return Statement(Link.MESSAGE, f"message {self.messages.name(receive)}")
         if self.origin is Origin.MATCHED:
-            return Statement(Link.MESSAGE, "message matched by its place on the channel")
+            return Statement(Link.MESSAGE, "message matched by its position on the channel")
         return CAUSAL
 
     @property

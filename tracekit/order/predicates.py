@@ -133,7 +133,7 @@ def possibly(
         return Detection(None, detection.method, reason=clocks, asynchronous=detection.cut)
     believed = _possibly(Scope.of(order, within, limit, scope.ends - time.monotonic(), clocks), condition)
     if believed.answer is False and detection.answer:
-        excluded = f"possible only if the clocks are wrong: {clocks.words} rule it out"
+        excluded = f"possible only if the clocks are wrong, since {clocks.words} rule it out"
         return replace(believed, reason=excluded, asynchronous=detection.cut)
     return believed
 
@@ -363,7 +363,7 @@ def _out_of_time(done: int, total: int) -> Statement:
 
 def _why_order_unknown(cut: Cut) -> Statement:
     name = cut.order.trace.event(int(cut.doubtful[0]))
-    why = f"what happened before {len(cut.doubtful):,} events is not known (first: {name})"
+    why = f"the predecessors of {len(cut.doubtful):,} events are not known (first: {name})"
     return Statement(Why.ORDER_UNKNOWN, why)
 
 

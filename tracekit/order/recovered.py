@@ -110,11 +110,13 @@ class Recovered:
         """Describes the recovered order, and what the vectors cannot show."""
         parts = [f"{len(self.sources):,} orderings between processes recovered"]
         if self.received:
-            parts.append(f"{self.unseen:,} of {self.received:,} receives taught nothing new, so they order nothing")
+            parts.append(
+                f"{self.unseen:,} of {self.received:,} receives added no new information, so they imply no ordering"
+            )
         else:
-            parts.append("receives that taught nothing new are not known")
+            parts.append("receives that added no new information cannot be detected")
         if self.firsts and self.firsts[0] == 0:
-            parts.append("first events have clock 0 and show only through later ones")
+            parts.append("first events have clock 0 and are visible only through later ones")
         if self.still:
             parts.append(f"{self.still:,} events did not advance their clock")
         if len(self.impossible):

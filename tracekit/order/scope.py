@@ -57,7 +57,7 @@ class Scope:
         """
         low, high = within or (Cut.of(order, {}), Cut.whole(order))
         if low.order is not order or high.order is not order or not low <= high:
-            raise ValueError("a window is two cuts of this execution, the first below the second")
+            raise ValueError("a window is two cuts of this execution, with the first contained in the second")
         scope = cls(order, low, high, limit, time.monotonic() + budget_s, clocks)
         return replace(scope, low=scope.smallest_above(low.counts), high=scope.largest_below(high))
 

@@ -114,6 +114,6 @@ class Lattice:
         total = len(self.relevant.rows)
         self.why_stopped = Statement(
             Why.BUDGET,
-            f"{why}, which hold up to {size:,} of the {total:,} events that change the expression; try fewer processes "
-            "in it, or a window",
+            f"{why}, covering up to {size:,} of the {total:,} events that change the expression; try an expression "
+            "with fewer processes, or a window",
         )

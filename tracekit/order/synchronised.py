@@ -102,8 +102,8 @@ class Synchronised:
                 earlier = event(int(self.order.program.of_process(p)[self.places[p][held - 1]]))
                 return Statement(
                     Why.CLOCKS_DIFFER,
-                    f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} ms: {earlier} happened "
-                    f"before {event(row)}, and its clock shows {(latest - shown) / 1e6:g} ms more",
+                    f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} ms: {earlier} "
+                    f"happened before {event(row)}, but is stamped {(latest - shown) / 1e6:g} ms later",
                 )
         raise AssertionError("the latest reading is one of these")
 
@@ -130,7 +130,7 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
         back = np.flatnonzero(time[1:] < time[:-1])
         if len(back):
             event = trace.event(int(rows[place[back[0] + 1]]))
-            return Statement(Why.CONTRADICTORY, f"{clock} goes back at {event}, {_times(len(back))} at {name}")
+            return Statement(Why.CONTRADICTORY, f"{clock} goes backward at {event} ({_times(len(back))} at {name})")
         places.append(place)
         times.append(time)
     both = Synchronised(order, clock, skew_ns, tuple(places), tuple(times))

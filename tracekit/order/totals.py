@@ -146,7 +146,7 @@ def _closure(weights: Int64, sources: Int64, targets: Int64, ends: float) -> NDA
     count = len(weights)
     supply, demand = np.maximum(weights, 0), np.maximum(-weights, 0)
     if sum(supply.tolist()) > UNBOUNDED:
-        why = "the numbers to be added are too large for the minimum cut (together over 2^62)"
+        why = "the numbers to be added are too large for the minimum cut (their sum exceeds 2^62)"
         return Statement(Why.UNSUPPORTED, why)
     apart = (sources >= 0) & (sources != targets)
     arcs = unique(targets[apart] * count + sources[apart])

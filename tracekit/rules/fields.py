@@ -35,7 +35,7 @@ def _why_missing(execution: Execution, name: str) -> str:
     columns = execution.trace.whole.columns
     column = columns.get(name)
     if column is not None and column.present.any():
-        return f"{name} is not recorded as {domain_fields()[name].type}, but as {describe(column)}"
+        return f"{name} is recorded as {describe(column)}, not as {domain_fields()[name].type}"
     return f"{name} is not recorded{_spelling_hint(name, columns)}"
 
 
@@ -43,7 +43,7 @@ def _spelling_hint(name: str, columns: Iterable[str]) -> str:
     """A hint such as `` (raft.lastIndex is)`` if a column differs from the name only in case and separators."""
     normalized = _normalize(name)
     near = [column for column in columns if column != name and _normalize(column) == normalized]
-    return f" ({near[0]} is)" if near else ""
+    return f" (did you mean {near[0]}?)" if near else ""
 
 
 def _normalize(name: str) -> str:

@@ -164,7 +164,7 @@ class Gaps:
         received_early = bool((messages.send_of[messages.receives] > messages.receives).any())
         outline = self.trace.outline
         if received_early or (outline.concatenated if outline else contiguous and not self._in_order_of_events):
-            return _missing("the file is not marked complete, and its lines are not in the order of their events")
+            return _missing("the file is not marked complete, and its lines are not in event order")
         return None
 
     @property
@@ -209,7 +209,11 @@ class Gaps:
             return None
         rows = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0))
         rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
-        return _missing(f"the send of what {trace.event(int(rows[0]))} received is not recorded") if len(rows) else None
+        return (
+            _missing(f"the send of the message received at {trace.event(int(rows[0]))} is not recorded")
+            if len(rows)
+            else None
+        )
 
     @cached_property
     def lost_line(self) -> Statement | None:
@@ -237,7 +241,7 @@ class Gaps:
         lost = orphans[(first[own] < position[orphans]) & (position[orphans] < last[own])]
         if not len(lost):
             return None
-        return _missing(f"lines are missing, such as the send of what {trace.event(int(lost[0]))} received")
+        return _missing(f"lines are missing, such as the send of the message received at {trace.event(int(lost[0]))}")
 
     @property
     def could_hide_a_line(self) -> bool:
@@ -296,10 +300,10 @@ class DeclaredWhole:
         run, outline = whole_run(self.execution), self.trace.outline
         rows = run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
         if not len(rows):
-            return _missing("nothing is recorded of its process")
+            return _missing("no events are recorded for its process")
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
-            hint = "`coverage` in tracekit.run declares that it is"
+            hint = "if they are, declare it with `coverage` in tracekit.run"
             return _missing(f"the start or end of {name} may not be recorded ({hint})")
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):
@@ -318,7 +322,7 @@ class DeclaredWhole:
     def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
         trace, names, who = self.trace, self.trace.get("name"), self.trace.processes[process]
         if names is None or name < 0:
-            return _missing(f"{who} may leave out some sort of messages (they have no `name`)")
+            return _missing(f"{who} may leave out some kinds of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
             return None
         whole = trace.whole
@@ -458,7 +462,9 @@ def gap_or_open_end(execution: Execution) -> Statement | None:
     """Why some event may be missing, even after the last recorded one; None if the file is complete and has no gap."""
     gaps = execution.derive(Gaps)
     if skipped := execution.trace.set_aside.count:
-        return Statement(Why.INPUT_SKIPPED, f"{skipped:,} rows or fields were set aside")
+        return Statement(
+            Why.INPUT_SKIPPED, f"{skipped:,} {'row or field was' if skipped == 1 else 'rows or fields were'} skipped"
+        )
     if gaps.marked_complete and gaps.partial:
         return _missing(f"the start or end of {', '.join(sorted(gaps.partial)[:3])} is not recorded")
     return gaps.unmarked_file or gaps.in_seq()

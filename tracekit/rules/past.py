@@ -106,14 +106,14 @@ class Past:
 
     @property
     def rests_on(self) -> tuple[Statement, ...]:
-        """The assumptions length the order. Happens-before needs none."""
+        """The assumptions about the order. Happens-before needs none."""
         return () if self.by_messages else (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
 
     @property
     def responses_clause(self) -> str:
         """A clause to append to the reason for an undecided case; empty if responses are recorded."""
         names = ", ".join(self.unrecorded_responses)
-        return f"; nor are receipts of answers ({names})" if self.unrecorded_responses else ""
+        return f"; nor are receipts of responses ({names})" if self.unrecorded_responses else ""
 
     @cached_property
     def _index(self) -> Int64:

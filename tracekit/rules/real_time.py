@@ -15,7 +15,8 @@ from tracekit.rules.timeline import Timeline
 from tracekit.trace.guesses import Guess
 
 BY_MESSAGES = (
-    "clocks within the offsets that messages allow, if none drifts or jumps: some messages arrive before they were sent"
+    "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped as received before "
+    "they were sent)"
 )
 
 
@@ -143,7 +144,7 @@ def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
 
 def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:
     if clocks.basis is Basis.REFUTED:
-        return "happens-before only: messages were received before they were sent, by the clocks"
+        return "happens-before only, because some messages are stamped as received before they were sent"
     one_process = len(processes) < 2 and clocks.skew.common < UNDECLARED
     if one_process or (clocks.basis is Basis.ASSUMED and not asked):
         return "one shared clock (assumed)"

@@ -335,7 +335,7 @@ def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statem
         return ()
     cases = f"{len(undecided)} of {count(finding.examined + len(undecided), unit)}"
     why = finding.why or Statement(Why.EVENTS_MISSING, "")
-    return (why.reworded(f"{cases} cannot be judged, as at {view.event(int(undecided[0]))}: {why}"),)
+    return (why.reworded(f"{cases} cannot be checked (first: {view.event(int(undecided[0]))}): {why}"),)
 
 
 def _undecided(view: View, finding: Finding) -> Int64:

@@ -24,11 +24,12 @@ VOCABULARY = Vocabulary(
     fields=(
         Field(
             "broadcast.message", Type.TEXT_OR_INT,
-            "Which message is broadcast or delivered: unique in the trace, as sender and number are.",
+            "The message that is broadcast or delivered. It must be unique in the trace, such as a sender and a "
+            "number.",
         ),
     ),
     events={
-        "broadcast.broadcast": "A process broadcasts a message; recorded before anybody can deliver it.",
+        "broadcast.broadcast": "A process broadcasts a message. Record this before any process can deliver it.",
         "broadcast.deliver": "A process delivers a message to its application.",
     },
     describe=describe,

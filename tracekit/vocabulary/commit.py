@@ -18,25 +18,26 @@ FIELDS = (
     Field("commit.txn", Type.TEXT_OR_INT, "The transaction that the event is about."),
     Field(
         "commit.participants", Type.TEXTS,
-        "Every process that has a vote on the transaction, its coordinator included where it has one; at any event of "
-        "the transaction, best at its first.",
+        "Every process that votes on the transaction, including the coordinator if it votes. Record it at any event "
+        "of the transaction, ideally the first.",
     ),
-    Field("commit.vote", Type.TEXT, "The process casts this vote with the event: yes or no."),
+    Field("commit.vote", Type.TEXT, "The vote that the process casts at this event: yes or no."),
     Field(
         "commit.committable", Type.BOOL,
-        "True: with the event the process becomes committable: it has learnt that all have voted yes, and has not "
-        "decided yet (the third phase of three-phase commit; the receipt of a pre-commit).",
+        "True if the process becomes committable at this event: it has learned that all voted yes, but has not "
+        "decided yet. In three-phase commit, this is the receipt of a pre-commit.",
     ),
     Field(
         "commit.decision", Type.TEXT,
-        "The process reaches this decision with the event: commit or abort. A no vote is not yet one; what a client "
-        "is told is none.",
+        "The decision that the process reaches at this event: commit or abort. A no vote is not a decision, and "
+        "neither is the outcome that a client is told.",
     ),
     Field(
         "commit.held", Type.TEXTS,
-        "What the process holds for the transaction from its vote until its decision: names of locks, keys, rows.",
+        "The locks, keys or rows that the process holds for the transaction from its vote until its decision.",
     ),
-    Field("commit.reason", Type.TEXT, "Why: of a no vote, or of a decision that did not follow from votes."),
+    Field("commit.reason", Type.TEXT,
+    "The reason for a no vote, or for a decision that did not follow from the votes."),
     Field("commit.message_vote", Type.TEXT, "The vote in a message: yes or no."),
     Field("commit.message_decision", Type.TEXT, "The decision in a message: commit or abort."),
     Field(
@@ -45,31 +46,33 @@ FIELDS = (
     ),
     Field(
         "commit.message_recovering", Type.BOOL,
-        "Whether the sender has crashed since it voted, so that it takes no part in elections.",
+        "Whether the sender has crashed since it voted, and therefore takes no part in elections.",
     ),
 )  # fmt: skip
 
 EVENTS = {
-    "commit.init": "A process that takes part starts.",
-    "commit.restart": "The process starts again and reads its log (kind restart).",
+    "commit.init": "A participant starts.",
+    "commit.restart": "The process restarts and reads its log (kind restart).",
     "commit.crash": "The process stops (kind crash).",
-    "commit.request": "A client asks for a transaction: sent, or received by the process that will coordinate it.",
+    "commit.request": "A client's request for a transaction is sent, or is received by its coordinator.",
     "commit.begin": "The coordinator begins the transaction, with its participants and its own vote.",
-    "commit.vote_request": "A vote is asked for; at the receiver with the vote that follows.",
+    "commit.vote_request": "A vote request is sent or received. The receive carries the resulting vote.",
     "commit.vote": "A vote is sent or received.",
-    "commit.pre_commit": "All have voted yes: sent or received, at the receiver with the state that follows; or the "
-    "coordinator itself becomes committable (internal).",
+    "commit.pre_commit": (
+        "A pre-commit, which says that all voted yes, is sent or received. The receive carries the resulting state. As "
+        "an internal event, the coordinator itself becomes committable."
+    ),
     "commit.pre_commit_ack": "The receipt of a pre-commit is acknowledged.",
-    "commit.decide": "The process decides, not because another one has told it a decision (internal).",
-    "commit.decision": "A decision is sent, or received with what follows from it.",
+    "commit.decide": "The process decides on its own, without being told the decision (internal).",
+    "commit.decision": "A decision is sent or received. The receive carries the resulting decision.",
     "commit.ack": "The receipt of a decision is acknowledged.",
-    "commit.terminate": "The process has waited too long, or has restarted, and begins the termination protocol.",
+    "commit.terminate": "The process has timed out or restarted, and begins the termination protocol.",
     "commit.decision_request": "The process asks another one for the decision.",
-    "commit.decision_response": "The answer to that: a decision, or else the state of the one asked.",
+    "commit.decision_response": "The response to a decision request: a decision, or else the responder's state.",
     "commit.elected": "The receiver is told that it is the new coordinator of the transaction.",
     "commit.state_request": "A new coordinator asks for the state of the transaction.",
-    "commit.state_response": "The answer to that.",
-    "commit.outcome": "The client is told what became of its transaction.",
+    "The response to a state request.": "The answer to that.",
+    "commit.outcome": "The client is told the outcome of its transaction.",
 }
 
 
@@ -109,7 +112,7 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 
 def _answer(fields: Mapping[str, Any]) -> str:
     content = fields.get("commit.message_decision") or fields.get("commit.message_state")
-    return _sent(fields, f"the answer {content}" if content else "an answer")
+    return _sent(fields, f"the response {content}" if content else "a response")
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
@@ -121,14 +124,14 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "commit.vote_request": lambda f: _sent(f, "a vote request"),
     "commit.vote": lambda f: _sent(f, f"the vote {f.get('commit.message_vote', '?')}"),
     "commit.pre_commit": lambda f: _sent(f, "a pre-commit") if f.get("kind") in ("send", "receive") else "",
-    "commit.pre_commit_ack": lambda f: _sent(f, "the acknowledgement of a pre-commit"),
+    "commit.pre_commit_ack": lambda f: _sent(f, "the acknowledgment of a pre-commit"),
     "commit.decide": lambda f: "",
     "commit.decision": lambda f: _sent(f, f"the decision {f.get('commit.message_decision', '?')}"),
-    "commit.ack": lambda f: _sent(f, "the acknowledgement of a decision"),
+    "commit.ack": lambda f: _sent(f, "the acknowledgment of a decision"),
     "commit.terminate": lambda f: "does not know the decision and begins the termination protocol",
     "commit.decision_request": lambda f: _sent(f, "a request for the decision"),
     "commit.decision_response": _answer,
-    "commit.elected": lambda f: _sent(f, "word of the election"),
+    "commit.elected": lambda f: _sent(f, "notice of the election"),
     "commit.state_request": lambda f: _sent(f, "a request for the state"),
     "commit.state_response": _answer,
     "commit.outcome": lambda f: _sent(f, f"the outcome {f.get('commit.message_decision', '?')}"),

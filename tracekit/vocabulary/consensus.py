@@ -9,23 +9,23 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
-    Field("consensus.instance", Type.INT, "Which decision it is about. Absent: there is one."),
+    Field("consensus.instance", Type.INT, "The consensus instance. If absent, there is only one."),
     Field("consensus.round", Type.INT, "The round that the process begins, counted from 1 in each instance."),
     Field("consensus.value", Type.TEXT_OR_INT, "What the process proposes, holds or decides."),
     Field("consensus.message_round", Type.INT, "The round that the message is about."),
-    Field("consensus.message_value", Type.TEXT_OR_INT, "The value in the message; absent: none has a majority."),
+    Field("consensus.message_value", Type.TEXT_OR_INT, "The value in the message. If absent, no value has a majority."),
 )
 
 EVENTS = {
     "consensus.init": "A process starts.",
-    "consensus.restart": "A process goes on after a crash (kind restart).",
+    "consensus.restart": "A process restarts after a crash (kind restart).",
     "consensus.crash": "A process crashes (kind crash).",
     "consensus.begin": "A process proposes a value: its input.",
     "consensus.round": "A process begins a round, with the value that it holds.",
-    "consensus.coordinate": "The coordinator of a round says what it holds: sent or received.",
-    "consensus.report": "A process says what it holds: sent or received.",
-    "consensus.propose": "A process says which value has a majority: sent or received.",
-    "consensus.tell": "A process says what was decided: sent or received.",
+    "consensus.coordinate": "The coordinator's value for a round is sent or received.",
+    "consensus.report": "A report of a process's current value is sent or received.",
+    "consensus.propose": "A proposal, which names the value that has a majority, is sent or received.",
+    "consensus.tell": "A decision is sent or received.",
     "consensus.decide": "A process decides.",
 }
 

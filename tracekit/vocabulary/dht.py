@@ -14,52 +14,55 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "dht.node", Type.TEXT_OR_INT,
-        "Position on the ring of the node that the event is about. Positions are numbers, or texts that are numbers in "
-        "decimal or hexadecimal. Only their order counts.",
+        "The ring position of the node that the event is about. Positions are numbers, or strings of decimal or "
+        "hexadecimal digits. Only their order matters.",
     ),
     Field(
         "dht.status", Type.TEXT,
-        "The node's status: joining, member, leaving or left. Absent: member, if it has a successor, and a "
-        "predecessor where those are recorded.",
+        "The node's status: joining, member, leaving or left. If absent, the node is a member once it has a successor "
+        "and, if predecessors are recorded, a predecessor.",
     ),
-    Field("dht.successor", Type.TEXT_OR_INT, "Position of the next node, as this one sees it."),
-    Field("dht.predecessor", Type.TEXT_OR_INT, "Position of the node before, as this one sees it."),
+    Field("dht.successor", Type.TEXT_OR_INT, "The position of the node's successor."),
+    Field("dht.predecessor", Type.TEXT_OR_INT, "The position of the node's predecessor."),
     Field("dht.key", Type.TEXT_OR_INT, "The key that the event is about."),
     Field(
         "dht.position", Type.TEXT_OR_INT,
-        "Where a key lies on the ring: its hash. It belongs to the first node from there on.",
+        "A key's position on the ring, which is its hash. The key belongs to the first node at or after it.",
     ),
     Field("dht.owner", Type.TEXT_OR_INT, "Position of the node that a lookup found."),
     Field(
         "dht.call", Type.TEXT_OR_INT,
-        "Which lookup or rebalancing the event is part of. Unique in the trace, or for lookups in their process.",
+        "The lookup or rebalancing that the event belongs to. It must be unique in the trace or, for lookups, in the "
+        "process.",
     ),
-    Field("dht.replicas", Type.INT, "On how many hosts the key is to be."),
+    Field("dht.replicas", Type.INT, "The number of hosts that must store the key."),
 )  # fmt: skip
 
 EVENTS = {
-    "dht.state": "A node's status and its neighbours. Recorded at every change, or better regularly: so it also shows "
-    "that the node is still there.",
-    "dht.lookup": "A process begins to look for the node that a position belongs to.",
-    "dht.found": "The lookup has found it.",
-    "dht.put": "A put is acknowledged: its key has all its copies.",
-    "dht.delete": "A key was deleted or has expired: nothing is expected of it any more.",
-    "dht.rebalance": "A process begins to move copies to where they belong.",
-    "dht.store": "The host holds a copy of the key from now on. One event for each key.",
-    "dht.drop": "The host gives its copy of the key up. One event for each key.",
-    "dht.reset": "The host has lost all its copies: a failure without its disk.",
+    "dht.state": (
+        "A node's status and neighbors. Record it at every change or, better, periodically, which also shows that the "
+        "node is still there."
+    ),
+    "dht.lookup": "A process starts to look up the node that owns a position.",
+    "dht.found": "The lookup finds the node.",
+    "dht.put": "A put is acknowledged, so its key is fully replicated.",
+    "dht.delete": "A key is deleted or expires, and need not be stored anymore.",
+    "dht.rebalance": "A process starts to move replicas to where they belong.",
+    "dht.store": "The host stores a replica of the key from now on. Record one event per key.",
+    "dht.drop": "The host drops its replica of the key. Record one event per key.",
+    "dht.reset": "The host loses all its replicas, as when its disk fails.",
     "dht.init": "The process starts for the first time.",
     "dht.crash": "The process stops.",
-    "dht.restart": "The process starts again.",
-    "dht.find": "Message: asks who follows a position, or who is closer to it.",
-    "dht.links": "Message: asks a node for its neighbours.",
-    "dht.notify": "Message: the sender takes itself for the receiver's predecessor.",
-    "dht.keep": "Message: asks a host to hold copies.",
-    "dht.compare": "Message: asks a host which keys it lacks.",
-    "dht.fetch": "Message: asks a host for a key.",
-    "dht.dropped": "Message: the sender has dropped keys that it held together with the receiver.",
-    "dht.answer": "Message: the answer to a question.",
-    "dht.order": "Message: an administrator lets a host join or leave.",
+    "dht.restart": "The process restarts.",
+    "dht.find": "A message that asks for the successor of a position, or for a closer node.",
+    "dht.links": "A message that asks a node for its neighbors.",
+    "dht.notify": "A message that says that the sender may be the receiver's predecessor.",
+    "dht.keep": "A message that asks a host to store replicas.",
+    "dht.compare": "A message that asks a host which keys it lacks.",
+    "dht.fetch": "A message that asks a host for a key.",
+    "dht.dropped": "A message that says that the sender has dropped keys that it shared with the receiver.",
+    "dht.answer": "The response to any of these messages.",
+    "dht.order": "A message from an administrator that tells a host to join or leave.",
 }
 
 
@@ -72,14 +75,14 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     key, position = field.get("key", "a key"), field.get("position", "?")
     return {
         "dht.state": _state(field),
-        "dht.lookup": f"looks for the node of position {position}",
+        "dht.lookup": f"looks up position {position}",
         "dht.found": f"finds node {field.get('owner', '?')} for position {position}",
         "dht.put": f"acknowledges {key}",
         "dht.delete": f"deletes {key}",
         "dht.rebalance": "checks where its keys belong",
         "dht.store": f"stores {key}",
         "dht.drop": f"drops {key}",
-        "dht.reset": "has lost all its copies",
+        "dht.reset": "loses all its replicas",
         "dht.init": "starts",
         "dht.crash": "crashes",
         "dht.restart": "restarts",
@@ -97,7 +100,7 @@ def _state(field: Mapping[str, Any]) -> str:
 
 VOCABULARY = Vocabulary(
     domain="dht",
-    summary="Distributed hash tables: nodes on a ring, lookups, and copies of keys",
+    summary="Distributed hash tables: nodes on a ring, lookups, and replicas of keys",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

@@ -12,21 +12,21 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
-    Field("generals.battle", Type.TEXT_OR_INT, "Which decision it is about. Absent: there is one."),
+    Field("generals.battle", Type.TEXT_OR_INT, "The instance of the agreement problem. If absent, there is only one."),
     Field("generals.order", Type.TEXT_OR_INT, "The order: attack, retreat, or any other value."),
     Field(
         "generals.path", Type.TEXTS,
-        "In a message: the commander, then each lieutenant that passed the order on; the last one is the sender.",
+        "In a message, the commander followed by each lieutenant that relayed the order. The last is the sender.",
     ),
 )  # fmt: skip
 
 EVENTS = {
-    "generals.init": "A general takes part.",
-    "generals.restart": "He is back (kind restart).",
-    "generals.crash": "He is gone (kind crash).",
-    "generals.command": "The commander decides on his order.",
-    "generals.order": "A general says what he was told, or as the commander what he wants: sent or received.",
-    "generals.obey": "A lieutenant does what he has found the order to be.",
+    "generals.init": "A general starts.",
+    "generals.restart": "The general restarts (kind restart).",
+    "generals.crash": "The general crashes (kind crash).",
+    "generals.command": "The commander chooses an order.",
+    "generals.order": "An order from the commander, or one that a lieutenant relays, is sent or received.",
+    "generals.obey": "A lieutenant decides which order to obey.",
 }
 
 
@@ -49,7 +49,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 VOCABULARY = Vocabulary(
     domain="generals",
-    summary="Byzantine generals: orders given, passed on and obeyed",
+    summary="Byzantine generals: orders given, relayed and obeyed",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

@@ -10,14 +10,14 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "history.revision", Type.INT,
-        "Completion of a client's operation: the place in the store's own order of changes that it answered with. Of a "
-        "change: its own; of anything else: that of the last change before it (of the key, or of the whole store).",
+        "The revision that the store returned with an operation's response. For an update, it is the update's own "
+        "revision. Otherwise it is that of the latest earlier update, of the key or of the whole store.",
     ),
 )  # fmt: skip
 
 VOCABULARY = Vocabulary(
     domain="history",
-    summary="Histories: the order of changes as the store itself numbers it",
+    summary="Histories: the store's own revision numbers",
     fields=FIELDS,
     events={},
 )

@@ -12,13 +12,13 @@ VOCABULARY = Vocabulary(
         Field(
             "hlc.physical_ns",
             Type.INT,
-            "First half (l) of the timestamp after the event: the largest physical reading that it has heard of.",
+            "The first half (l) of the timestamp after the event: the largest physical time that the process has seen.",
             unit="ns",
         ),
         Field(
             "hlc.logical",
             Type.INT,
-            "Second half (c): tells events with the same first half apart, from 0.",
+            "The second half (c): a counter from 0 that orders events with the same first half.",
         ),
     ),
     events={},

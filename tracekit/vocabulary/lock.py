@@ -21,68 +21,92 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
-    Field("lock.name", Type.TEXT, "The lock that the event is about. Absent: there is one lock only."),
+    Field("lock.name", Type.TEXT, "The lock that the event is about. If absent, there is only one lock."),
     Field(
-        "lock.holder", Type.TEXT, "Who is given the lock, has it or had it. Absent: the process that records the event."
+        "lock.holder",
+        Type.TEXT,
+        "The process that is granted, holds or held the lock. If absent, the process that records the event.",
     ),
-    Field("lock.mode", Type.TEXT, "`shared` (a read lock) or `exclusive`. Absent at all events of a grant: exclusive."),
-    Field("lock.token", Type.INT, "Fencing token of the grant: every later grant of the lock has a larger one."),
+    Field(
+        "lock.mode",
+        Type.TEXT,
+        "`shared` (a read lock) or `exclusive`. If no event of a grant has it, the lock is exclusive.",
+    ),
+    Field("lock.token", Type.INT, "The grant's fencing token. Every later grant of the lock has a larger one."),
     Field(
         "lock.lease_ns",
         Type.INT,
-        "The lock is given for so long from this event on, by the clock of the process that records it. Absent at "
-        "every event of a grant: until it is released.",
+        "The length of the lease from this event on, by the recording process's clock. If no event of a grant has it, "
+        "the lock is held until it is released.",
         unit="ns",
     ),
     Field(
         "lock.expires_ns",
         Type.INT,
-        "Instead of `lock.lease_ns`: what the clock (`time_ns`) of the recording process shows when the lease ends.",
+        "An alternative to `lock.lease_ns`: the time (`time_ns`) at which the lease ends, by the recording process's "
+        "clock.",
         unit="ns",
     ),
-    Field("lock.by", Type.TEXT, "Who asked for the release. Absent: the holder that the event names."),
-    Field("lock.timestamp", Type.INT, "Lamport's algorithm: timestamp of the request that is made, granted or ended."),
-    Field("lock.wait_ns", Type.INT, "How long a request waits at most; 0: it does not wait. Absent: for ever.", "ns"),
-    Field("lock.status", Type.TEXT, "State of the lock as an answer tells it: LOCKED, FREE."),
-    Field("lock.epoch", Type.INT, "Replicated service: the number under which a server leads."),
-    Field("lock.message_timestamp", Type.INT, "Lamport's algorithm: timestamp that the message carries."),
+    Field("lock.by", Type.TEXT, "The process that requested the release. If absent, the holder that the event names."),
+    Field(
+        "lock.timestamp",
+        Type.INT,
+        "In Lamport's algorithm, the timestamp of the request that is made, granted or ended.",
+    ),
+    Field(
+        "lock.wait_ns",
+        Type.INT,
+        "The longest that a request waits. With 0 it does not wait. If absent, it waits forever.",
+        "ns",
+    ),
+    Field("lock.status", Type.TEXT, "The state of the lock according to a response: LOCKED or FREE."),
+    Field("lock.epoch", Type.INT, "In a replicated service, the epoch in which a server leads."),
+    Field("lock.message_timestamp", Type.INT, "In Lamport's algorithm, the timestamp that the message carries."),
     Field("lock.message_token", Type.INT, "Token in the message."),
     Field("lock.message_epoch", Type.INT, "Epoch in a message between servers."),
-    Field("lock.message_version", Type.INT, "Version of the table of locks in a message between servers."),
+    Field("lock.message_version", Type.INT, "Version of the lock table in a message between servers."),
 )
 
 EVENTS = {
     "lock.init": "A server starts.",
-    "lock.restart": "The process starts again with what it had made stable (kind restart).",
+    "lock.restart": "The process restarts from stable storage (kind restart).",
     "lock.crash": "The process stops (kind crash).",
-    "lock.request": "A process asks for a lock; also the request itself, sent or received.",
-    "lock.grant": "Decided: the holder has the lock from now on.",
-    "lock.keep": "Decided: a server that takes over finds the lock held and leaves it to its holder. Or the holder "
-    'itself says that it has the lock, as in a repeated "I am the leader".',
-    "lock.lack": "The process says that it does not have the lock, as after a restart. If it had the lock before, it "
-    "is known to have had it only until its previous event.",
-    "lock.extend": "Decided: the holder's lease is extended.",
-    "lock.release": "Decided: the holder has the lock no more, since somebody gave it back.",
-    "lock.expire": "Decided: the holder has the lock no more, since its lease is over.",
-    "lock.refuse": "Decided: a request is not granted.",
-    "lock.acquire": "The holder learns that it has the lock, and takes it to be its own from now on.",
+    "lock.request": "A process requests a lock, or the request is sent or received.",
+    "lock.grant": "The lock is granted to the holder. The process that decides this records it.",
+    "lock.keep": (
+        "A server that takes over finds the lock held and leaves it with its holder. Or the holder itself states that "
+        'it holds the lock, as in a repeated "I am the leader".'
+    ),
+    "lock.lack": (
+        "The process states that it does not hold the lock, as after a restart. If it held the lock before, it is "
+        "known to have held it only until its previous event."
+    ),
+    "lock.extend": "The service extends the holder's lease.",
+    "lock.release": "The service frees the lock because it was released.",
+    "lock.expire": "The service frees the lock because the lease has expired.",
+    "lock.refuse": "The service refuses a request.",
+    "lock.acquire": "The holder learns that it has the lock, and acts as its owner from now on.",
     "lock.renew": "The holder learns that its lease is extended.",
-    "lock.leave": "The holder stops using the lock and gives it back.",
-    "lock.lapse": "The holder's lease is over by its own clock: it does not take the lock to be its own any more.",
+    "lock.leave": "The holder stops using the lock and releases it.",
+    "lock.lapse": "The lease expires by the holder's own clock, so the holder stops acting as the owner.",
     "lock.write": "A write to the resource that the lock guards, sent or received.",
-    "lock.written": "The resource's answer to a write, sent or received.",
-    "lock.accept": "The resource takes a write with this token.",
-    "lock.reject": "The resource refuses a write with this token.",
-    "lock.extend_request": "A holder asks for an extension of its lease, sent or received.",
-    "lock.release_request": "A holder gives its lock back, sent or received.",
-    "lock.answer": "A server's answer to any request, sent or received.",
-    "lock.acknowledge": "Lamport's algorithm: a request is acknowledged, sent or received.",
-    "lock.release_message": "Lamport's algorithm: the message that a lock is released, sent or received.",
-    "lock.lead": "A server leads the others, under the epoch recorded.",
-    "lock.prepare": "A server asks the others to follow it under its epoch, sent or received.",
-    "lock.promise": "The answer, with the newest table of locks that the server stores, sent or received.",
-    "lock.store": "The leading server's table of locks, sent or received.",
-    "lock.stored": "A server stores that table; or it follows a later epoch; sent or received.",
+    "lock.written": "The resource's response to a write, sent or received.",
+    "lock.accept": "The resource accepts a write with this token.",
+    "lock.reject": "The resource rejects a write with this token.",
+    "lock.extend_request": "A request to extend a lease is sent or received.",
+    "lock.release_request": "A request to release a lock is sent or received.",
+    "lock.answer": "A server's response to any request, sent or received.",
+    "lock.acknowledge": "In Lamport's algorithm, the acknowledgment of a request is sent or received.",
+    "lock.release_message": "In Lamport's algorithm, a release message is sent or received.",
+    "lock.lead": "A server becomes the leader of the recorded epoch.",
+    "lock.prepare": "A server's request that the others follow it in its epoch is sent or received.",
+    "lock.promise": (
+        "The response to a prepare, with the newest lock table that the server stores, is sent or received."
+    ),
+    "lock.store": "The leader's lock table is sent or received.",
+    "lock.stored": (
+        "The response to a store is sent or received: the server stored the table, or follows a later epoch."
+    ),
 }
 
 
@@ -139,7 +163,7 @@ def _decision(verb: str, way: str) -> Callable[[Mapping[str, Any]], str]:
 
 def _release(fields: Mapping[str, Any]) -> str:
     by, holder = fields.get("lock.by"), fields.get("lock.holder")
-    asked = f", asked by {by}" if by is not None and by != holder else ""
+    asked = f", requested by {by}" if by is not None and by != holder else ""
     return _decision("frees", "held by")(fields) + asked if holder is not None else f"releases{_subject(fields)}"
 
 
@@ -157,11 +181,11 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     ),
     "lock.refuse": _decision("refuses", "to"),
     "lock.acquire": lambda f: f"holds{_subject(f)}{_lease(f)}",
-    "lock.renew": lambda f: f"holds on to{_subject(f)}{_lease(f)}",
-    "lock.leave": lambda f: f"gives back{_subject(f)}",
-    "lock.lapse": lambda f: f"sees its lease run out{_subject(f)}",
+    "lock.renew": lambda f: f"renews{_subject(f)}{_lease(f)}",
+    "lock.leave": lambda f: f"releases{_subject(f)}",
+    "lock.lapse": lambda f: f"sees its lease expire{' on' if f.get('lock.name') is not None else ''}{_subject(f)}",
     "lock.accept": lambda f: f"accepts a write{' for' if f.get('lock.name') is not None else ''}{_subject(f)}",
-    "lock.reject": lambda f: f"refuses a write{_subject(f)}",
+    "lock.reject": lambda f: f"rejects a write{_subject(f)}",
     "lock.lead": lambda f: f"leads epoch {f.get('lock.epoch', '?')}",
     "lock.crash": lambda f: "crashes",
     "lock.restart": lambda f: "restarts",

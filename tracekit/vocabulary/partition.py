@@ -30,22 +30,30 @@ VOCABULARY = Vocabulary(
     domain="partition",
     summary="Partitions: append-only logs with offsets, and their consumers, as in Kafka, Pulsar or Kinesis",
     fields=(
-        Field("partition.name", Type.TEXT_OR_INT, "Which partition, unique in the trace: with its topic, as orders/0."),
+        Field("partition.name", Type.TEXT_OR_INT,
+        "The partition. It must be unique in the trace, so include the topic, as in orders/0."),
         Field(
             "partition.offset", Type.INT,
-            "The record's place in its partition. Offsets grow; some may be left out, as those of transaction markers.",
+            "The record's position in its partition. Offsets increase, but may have gaps, such as for transaction "
+            "markers.",
         ),
-        Field("partition.record", Type.TEXT_OR_INT, "The record: its id, value or digest; equal record, equal text."),
-        Field("partition.group", Type.TEXT_OR_INT, "The consumer's group. Absent: all consumers are of one group."),
+        Field("partition.record", Type.TEXT_OR_INT,
+        "The record's id, value or digest. Equal records must have equal values."),
+        Field("partition.group", Type.TEXT_OR_INT,
+        "The consumer's group. If absent, all consumers belong to one group."),
     ),
     events={
-        "partition.append": "A record is acknowledged: to its producer, or by the broker. In a transaction: committed.",
-        "partition.assign": "A consumer learns that it has a partition from now on, or moves to another offset of it "
-        "(seek). One event for each partition, with partition.offset if it is known where the consumer begins.",
-        "partition.reject": "A producer learns that a record was not appended. In a transaction: aborted.",
-        "partition.miss": "A consumer may have got records that are not recorded, as in a poll that timed out.",
-        "partition.revoke": "A consumer gives a partition up. One event for each partition.",
-        "partition.deliver": "A consumer gets a record.",
+        "partition.append": (
+            "A record is acknowledged, as seen by its producer or by the broker. In a transaction, it is committed."
+        ),
+        "partition.assign": (
+            "A consumer is assigned a partition, or seeks to another offset in it. Record one event per partition, "
+            "with partition.offset if the starting offset is known."
+        ),
+        "partition.reject": "A producer learns that a record was not appended. In a transaction, it is aborted.",
+        "partition.miss": "A consumer may have received records that are not recorded, as in a poll that timed out.",
+        "partition.revoke": "A consumer gives up a partition. Record one event per partition.",
+        "partition.deliver": "A consumer receives a record.",
     },
     describe=describe,
 )  # fmt: skip

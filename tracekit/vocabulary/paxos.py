@@ -16,58 +16,59 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "paxos.instance", Type.TEXT_OR_INT,
-        "Which instance of consensus (which slot) the event is about. Absent: it is about all of them, as one promise "
-        "for a whole sequence of slots; or there is one instance only.",
+        "The consensus instance (slot) that the event is about. If absent, the event is about all instances, like a "
+        "promise for a whole sequence of slots, or there is only one.",
     ),
     Field(
         "paxos.ballot", Type.INT,
-        "Number of the proposal (ballot) that is started or that the message is about. Numbers made of a round and a "
-        "proposer are recorded as one number in the same order: round * proposers + place.",
+        "The proposal number (ballot) that is started or that the message is about. Record a pair of round and "
+        "proposer as one number that sorts the same way: round * proposers + position.",
     ),
     Field(
         "paxos.value", Type.TEXT_OR_INT,
-        "The value put forward, proposed, accepted or learned, or its digest; equal values, equal digests.",
+        "The value that is submitted, proposed, accepted or learned, or its digest.",
     ),
-    Field("paxos.promised", Type.INT, "At an acceptor: the ballot promised after the event, by the event or before."),
+    Field("paxos.promised", Type.INT, "The highest ballot that an acceptor has promised, after the event."),
     Field(
         "paxos.accepted_ballot", Type.INT,
-        "At an acceptor: number of the proposal that it accepted last, after the event. Absent (not 0 or -1): none "
-        "yet, or not known.",
+        "The ballot of the last proposal that an acceptor has accepted, after the event. Omit it, rather than "
+        "recording 0 or -1, if there is none or it is not known.",
     ),
-    Field("paxos.accepted_value", Type.TEXT_OR_INT, "At an acceptor: the value of that proposal."),
+    Field("paxos.accepted_value", Type.TEXT_OR_INT, "The value of that proposal."),
     Field(
         "paxos.last_ballot", Type.INT,
-        "In a promise: number of the highest proposal that the acceptor reports to have accepted. Absent: none.",
+        "In a promise, the highest ballot that the acceptor reports having accepted. If absent, there is none.",
     ),
-    Field("paxos.last_value", Type.TEXT_OR_INT, "In a promise: the value of that proposal."),
-    Field("paxos.reports", Type.INT, "In a promise for many instances: of how many it reports a proposal."),
-    Field("paxos.message_promised", Type.INT, "In a refusal: the ballot that the acceptor has promised instead."),
+    Field("paxos.last_value", Type.TEXT_OR_INT, "In a promise, the value of that proposal."),
+    Field("paxos.reports", Type.INT,
+    "In a promise for many instances, the number of instances for which it reports a proposal."),
+    Field("paxos.message_promised", Type.INT, "In a refusal, the ballot that the acceptor has promised instead."),
     Field(
         "paxos.acceptors", Type.TEXTS,
-        "All acceptors, the same at every event that records them. Never recorded: as many as the run's n; without n, "
-        "the processes that promise or accept.",
+        "All acceptors. Every event that records them must list the same ones. If never recorded, there are as many "
+        "as the run's n. Without n, they are the processes that promise or accept.",
     ),
 )  # fmt: skip
 
 EVENTS = {
-    "paxos.init": "A process that takes part starts, with the acceptors.",
-    "paxos.restart": "It starts again from what it had made stable (kind restart).",
-    "paxos.crash": "It stops (kind crash).",
-    "paxos.submit": "A value is put forward for an instance: by a client, or by a leader that fills a gap. Only such "
+    "paxos.init": "A process starts. The event lists the acceptors.",
+    "paxos.restart": "The process restarts from stable storage (kind restart).",
+    "paxos.crash": "The process stops (kind crash).",
+    "paxos.submit": "A value is submitted for an instance, by a client or by a leader that fills a gap. Only such "
     "values may be chosen.",
-    "paxos.start_ballot": "A proposer begins phase 1 with a ballot (internal); once for each ballot.",
-    "paxos.prepare": "Phase 1a: a prepare request is sent or received; at the acceptor with its state after it.",
+    "paxos.start_ballot": "A proposer begins phase 1 with a ballot (internal). Record it once per ballot.",
+    "paxos.prepare": "Phase 1a: a prepare request is sent or received. The receive carries the acceptor's new state.",
     "paxos.promise": "Phase 1b: a promise is sent or received.",
-    "paxos.lead": "The proposer has promises of a majority for all instances, and leads (internal).",
-    "paxos.accept": "Phase 2a: an accept request is sent or received; at the acceptor with its state after it.",
-    "paxos.accepted": "Phase 2b: an acceptor tells that it accepted a proposal: sent, received, or internal.",
-    "paxos.refusal": "An acceptor tells that it ignores a request, since it has promised a higher ballot.",
+    "paxos.lead": "The proposer has promises from a majority for all instances, and leads (internal).",
+    "paxos.accept": "Phase 2a: an accept request is sent or received. The receive carries the acceptor's new state.",
+    "paxos.accepted": "Phase 2b: an acceptor reports that it accepted a proposal (sent, received or internal).",
+    "paxos.refusal": "An acceptor reports that it ignores a request because it has promised a higher ballot.",
     "paxos.learn": "The process learns that a value is chosen (internal).",
-    "paxos.chosen": "A process tells another one that a value is chosen: sent or received.",
-    "paxos.answer": "A proposer tells a client which value was chosen: sent or received.",
-    "paxos.heartbeat": "The leader tells that it is alive.",
-    "paxos.catch_up": "A process asks for values chosen that it has not learned.",
-    "paxos.missed": "The answer: values chosen.",
+    "paxos.chosen": "A notice that a value is chosen is sent or received.",
+    "paxos.answer": "A proposer's response to a client, with the chosen value, is sent or received.",
+    "paxos.heartbeat": "The leader reports that it is alive.",
+    "paxos.catch_up": "A process asks for the chosen values that it has not learned.",
+    "paxos.missed": "The response to a catch-up request, with the chosen values.",
 }
 
 
@@ -114,7 +115,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "paxos.init": lambda f: "starts",
     "paxos.restart": lambda f: "restarts",
     "paxos.crash": lambda f: "crashes",
-    "paxos.submit": lambda f: f"puts {f.get('paxos.value', '?')} forward",
+    "paxos.submit": lambda f: f"submits {f.get('paxos.value', '?')}",
     "paxos.start_ballot": lambda f: f"starts ballot {f.get('paxos.ballot', '?')}",
     "paxos.lead": lambda f: f"leads, ballot {f.get('paxos.ballot', '?')}",
     "paxos.prepare": _prepare,
@@ -127,16 +128,16 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
         f, f"refusal of ballot {f.get('paxos.ballot', '?')}, promised {f.get('paxos.message_promised', '?')}"
     ),
     "paxos.learn": lambda f: f"learns that {f.get('paxos.value', '?')} is chosen",
-    "paxos.chosen": lambda f: _sent(f, f"the news that {f.get('paxos.value', '?')} is chosen"),
+    "paxos.chosen": lambda f: _sent(f, f"notice that {f.get('paxos.value', '?')} is chosen"),
     "paxos.answer": lambda f: _sent(f, "answer"),
     "paxos.heartbeat": lambda f: _sent(f, "heartbeat"),
-    "paxos.catch_up": lambda f: _sent(f, "request for values chosen"),
-    "paxos.missed": lambda f: _sent(f, "values chosen"),
+    "paxos.catch_up": lambda f: _sent(f, "request for chosen values"),
+    "paxos.missed": lambda f: _sent(f, "chosen values"),
 }
 
 VOCABULARY = Vocabulary(
     domain="paxos",
-    summary="Paxos: ballots, promises, acceptances, values chosen",
+    summary="Paxos: ballots, promises, acceptances, chosen values",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

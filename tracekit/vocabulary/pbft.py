@@ -14,50 +14,59 @@ from tracekit.vocabulary.domain import Vocabulary
 
 FIELDS = (
     Field("pbft.view", Type.INT, "The view that the event is about, or that the replica enters or wants to enter."),
-    Field("pbft.sequence", Type.INT, "Sequence number of the request; of a checkpoint: that of the last one in it."),
+    Field("pbft.sequence", Type.INT,
+    "The request's sequence number. For a checkpoint, that of the last request in it."),
     Field(
         "pbft.digest", Type.TEXT_OR_INT,
-        "Digest of the request, or of the batch of requests that has the sequence number; or the request itself. Equal "
-        "requests, equal digests. The null request has one, too.",
+        "The digest of the request or batch that has the sequence number, or the request itself. Equal requests must "
+        "have equal digests. The null request has a digest too.",
     ),
     Field("pbft.client", Type.TEXT, "The client that signed the request."),
     Field("pbft.state", Type.TEXT_OR_INT, "Digest of the state in a checkpoint."),
     Field(
         "pbft.signers", Type.TEXTS,
-        "Whose signed messages prove it: checkpoint messages for a stable checkpoint, view-change messages for a new "
-        "view.",
+        "The replicas whose signed messages form the proof: checkpoint messages for a stable checkpoint, or "
+        "view-change messages for a new view.",
     ),
-    Field("pbft.stable", Type.INT, "In a view change: the last stable checkpoint; in a new view the latest of all."),
+    Field("pbft.stable", Type.INT,
+    "In a view change, the last stable checkpoint. In a new view, the latest of those reported."),
     Field(
         "pbft.prepared_sequences", Type.VECTOR,
-        "In a view change: sequence numbers for which requests were prepared; in a new view those of all view changes "
-        "that it is based on, one entry for each.",
+        "In a view change, the sequence numbers for which requests were prepared. In a new view, those of all the "
+        "view changes that it is based on, with one entry for each.",
     ),
     Field("pbft.prepared_views", Type.VECTOR, "The views in which they were prepared."),
     Field("pbft.prepared_digests", Type.TEXTS, "The digests of these requests."),
-    Field("pbft.new_sequences", Type.VECTOR, "In a new view: the sequence numbers that it begins with."),
-    Field("pbft.new_digests", Type.TEXTS, "The digests of the requests that it gives them."),
+    Field("pbft.new_sequences", Type.VECTOR, "In a new view, the sequence numbers that it begins with."),
+    Field("pbft.new_digests", Type.TEXTS, "The digests of the requests that the new view assigns to them."),
 )  # fmt: skip
 
 EVENTS = {
     "pbft.init": "A replica starts.",
-    "pbft.restart": "It starts again from what it had made stable (kind restart).",
-    "pbft.crash": "It stops (kind crash).",
-    "pbft.request": "A client's request is sent or received; replicas may pass it on.",
-    "pbft.pre_prepare": "The primary gives a request its sequence number: sent or received.",
-    "pbft.prepare": "A backup accepts that: sent or received; internal where it is not recorded to whom.",
-    "pbft.commit": "The request is prepared there: sent or received; internal where it is not recorded to whom.",
+    "pbft.restart": "The replica restarts from stable storage (kind restart).",
+    "pbft.crash": "The replica stops (kind crash).",
+    "pbft.request": "A client's request is sent or received. Replicas may forward it.",
+    "pbft.pre_prepare": (
+        "A pre-prepare, in which the primary assigns a sequence number to a request, is sent or received."
+    ),
+    "pbft.prepare": (
+        "A backup's prepare is sent or received. It is an internal event if the receivers are not recorded."
+    ),
+    "pbft.commit": (
+        "A commit, which says that the sender has prepared the request, is sent or received. It is an internal event "
+        "if the receivers are not recorded."
+    ),
     "pbft.execute": "The request is committed, and the replica executes it.",
-    "pbft.reply": "The answer to a client is sent or received.",
+    "pbft.reply": "The response to a client is sent or received.",
     "pbft.checkpoint": "The digest of a replica's state is sent or received.",
-    "pbft.stable_checkpoint": "The replica has the proof of a checkpoint, and discards what is older.",
-    "pbft.suspect": "The replica has waited too long and wants another view.",
-    "pbft.view_change": "A replica wants to enter a view: sent or received.",
-    "pbft.new_view": "The primary begins a view: sent or received.",
+    "pbft.stable_checkpoint": "The replica has the proof of a checkpoint, and discards older messages.",
+    "pbft.suspect": "The replica has timed out and wants a new view.",
+    "pbft.view_change": "A request to enter a new view is sent or received.",
+    "pbft.new_view": "The primary's announcement of a new view is sent or received.",
     "pbft.enter_view": "The replica takes part in the view from now on.",
-    "pbft.status": "A replica that does not get on tells what it has.",
+    "pbft.status": "A replica that is not making progress reports its status.",
     "pbft.send_state": "A stable checkpoint is sent or received with its state.",
-    "pbft.install_state": "The replica takes it over.",
+    "pbft.install_state": "The replica installs that state.",
 }
 
 
@@ -99,18 +108,18 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
         f, f"checkpoint {f.get('pbft.sequence', '?')}, state {f.get('pbft.state', '?')}"
     ),
     "pbft.stable_checkpoint": lambda f: f"checkpoint {f.get('pbft.sequence', '?')} is stable",
-    "pbft.suspect": _view("has waited too long, wants"),
+    "pbft.suspect": _view("times out, wants"),
     "pbft.view_change": lambda f: _sent(f, f"view change to view {f.get('pbft.view', '?')}"),
     "pbft.new_view": lambda f: _sent(f, f"new view {f.get('pbft.view', '?')}"),
     "pbft.enter_view": _view("enters"),
     "pbft.status": lambda f: _sent(f, "status"),
     "pbft.send_state": lambda f: _sent(f, f"the state of checkpoint {f.get('pbft.sequence', '?')}"),
-    "pbft.install_state": lambda f: f"takes over the state after sequence {f.get('smr.index', '?')}",
+    "pbft.install_state": lambda f: f"installs the state after sequence {f.get('smr.index', '?')}",
 }
 
 VOCABULARY = Vocabulary(
     domain="pbft",
-    summary="PBFT: requests ordered by replicas of which some are Byzantine",
+    summary="PBFT: requests ordered by replicas, some of which are Byzantine",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

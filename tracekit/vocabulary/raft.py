@@ -17,55 +17,69 @@ from tracekit.vocabulary.domain import Phase, Vocabulary
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
     Field("raft.role", Type.TEXT, "Role after the event: follower, pre-candidate, candidate, leader, learner."),
-    Field("raft.vote", Type.TEXT, "Whom the process has voted for in its term, after the event; empty: nobody."),
-    Field("raft.leader", Type.TEXT, "The leader of the event's raft.term, as the process knows it; empty: none."),
+    Field(
+        "raft.vote",
+        Type.TEXT,
+        "The candidate that the process has voted for in its term, after the event. Empty if there is none.",
+    ),
+    Field(
+        "raft.leader",
+        Type.TEXT,
+        "The leader of the event's raft.term, as the process knows it. Empty if there is none.",
+    ),
     Field(
         "raft.group",
         Type.TEXT_OR_INT,
-        "The Raft group (region, range, shard) that the event is about. Each group is judged on its own. Absent at "
-        "every event: there is one group. Absent at a start or crash: it concerns all groups of the process.",
+        "The Raft group (region, range, shard) that the event is about. Each group is checked separately. If no event "
+        "has it, there is one group. A start or crash without it applies to all groups of the process.",
     ),
     Field("raft.commit", Type.INT, "Commit index after the event."),
-    Field("raft.last_index", Type.INT, "Index of the last entry of the log after the event; 0: the log is empty."),
+    Field("raft.last_index", Type.INT, "Index of the last entry of the log after the event, or 0 if the log is empty."),
     Field("raft.last_term", Type.INT, "Term of the last entry of the log after the event."),
     Field(
         "raft.log_from",
         Type.INT,
-        "The event changed the log: entries from this index on (1 is the first) were replaced by the ones listed; "
-        "with empty lists they were removed.",
+        "The first index that the event changed in the log, counting from 1. The listed entries replace all entries "
+        "from this index on. With empty lists, those entries are removed.",
     ),
     Field("raft.entry_terms", Type.VECTOR, "Terms of the entries written, from raft.log_from on."),
-    Field("raft.entry_digests", Type.TEXTS, "Digests of the commands of those entries; equal command, equal digest."),
+    Field(
+        "raft.entry_digests",
+        Type.TEXTS,
+        "Digests of the commands of those entries. Equal commands must have equal digests.",
+    ),
     Field(
         "raft.entry_configurations",
         Type.TEXTS,
-        "Which of those entries are configurations: one text an entry, its voters by spaces, in joint consensus "
-        "followed by ' / ' and those of the outgoing configuration; empty for any other entry. Absent: none is one.",
+        "The configurations among those entries, with one string per entry. A configuration lists its voters, "
+        "separated by spaces. In joint consensus, ' / ' and the outgoing voters follow. Other entries have an empty "
+        "string. If absent, no entry is a configuration.",
     ),
     Field(
         "raft.rollback",
         Type.BOOL,
-        "The event removed entries by a rule of the system's own, as CCF drops unsigned ones: no conflict is needed.",
+        "True if the event removed entries under a system-specific rule that needs no conflict, as when CCF drops "
+        "unsigned entries.",
     ),
     Field(
         "raft.log_known_from",
         Type.INT,
-        "The log before this index is not recorded (a recording begun late, or a snapshot of which not even "
-        "raft.snapshot_term is known): entries there exist and are unknown.",
+        "The log before this index is not recorded, so those entries exist but are unknown. Use it if recording "
+        "started late, or for a snapshot whose raft.snapshot_term is not known.",
     ),
     Field(
         "raft.snapshot_index",
         Type.INT,
-        "The event made the process take a snapshot, or install one: it stands for the log up to this entry. The log "
-        "stays as it is if it has this very entry (taking a snapshot and discarding old entries is no log change); "
-        "else it ends there now. Entries behind it that are discarded although it has it: also raft.log_from, one "
-        "further, with empty lists.",
+        "The last entry that is covered by the snapshot that the process takes or installs. If the log has this exact "
+        "entry, it stays as it is, since compaction is not a log change. Otherwise the log ends at this index. If the "
+        "log has the entry but later entries are discarded, also record raft.log_from with the next index and empty "
+        "lists.",
     ),
     Field("raft.snapshot_term", Type.INT, "Term of the last entry that the snapshot includes."),
     Field(
         "raft.snapshot_digest",
         Type.TEXT,
-        "Digest of the state machine in the snapshot, computed the same way everywhere; equal state, equal digest.",
+        "Digest of the state machine in the snapshot. Equal states must have equal digests on all servers.",
     ),
     Field("raft.apply_index", Type.INT, "The entry that the event applied to the state machine."),
     Field("raft.apply_term", Type.INT, "Term of the entry applied."),
@@ -73,69 +87,75 @@ FIELDS = (
     Field(
         "raft.voters",
         Type.TEXTS,
-        "Voting members of the configuration that the process uses after the event. Never recorded: all processes "
+        "Voting members of the configuration that the process uses after the event. If never recorded, all processes "
         "with Raft events.",
     ),
     Field(
         "raft.voters_outgoing",
         Type.TEXTS,
-        "In joint consensus, the voters of the outgoing configuration; at every event that carries raft.voters, and "
-        "empty or absent outside joint consensus.",
+        "In joint consensus, the voters of the outgoing configuration. Record it at every event that has raft.voters. "
+        "Outside joint consensus it is empty or absent.",
     ),
     Field(
         "raft.effective",
         Type.TEXT,
-        "When a process of this system uses a configuration: append (once it is in its log, as in the paper) or apply "
-        "(once it is applied, as in etcd); at any event, the same everywhere. Never recorded: either.",
+        "When a configuration takes effect: append (once it is in the log, as in the paper) or apply (once it is "
+        "applied, as in etcd). Record it at any event, always with the same value. If never recorded, either is "
+        "allowed.",
     ),
     Field("raft.message_term", Type.INT, "Term in the message sent or received."),
     Field(
         "raft.message_index",
         Type.INT,
-        "Vote request: last log index; AppendEntries: previous; snapshot: its last; answer: match.",
+        "The last log index in a vote request, the previous index in AppendEntries, the last index in a snapshot, or "
+        "the match index in a response.",
     ),
     Field(
         "raft.message_log_term",
         Type.INT,
-        "Vote request: last log term; AppendEntries: previous term; snapshot: its last.",
+        "The last log term in a vote request, the previous term in AppendEntries, or the last term in a snapshot.",
     ),
-    Field("raft.message_entries", Type.INT, "AppendEntries: how many entries it carries."),
-    Field("raft.message_commit", Type.INT, "AppendEntries: the leader's commit index."),
-    Field("raft.message_reject", Type.BOOL, "Answer: whether the vote or the entries were refused."),
+    Field("raft.message_entries", Type.INT, "The number of entries in AppendEntries."),
+    Field("raft.message_commit", Type.INT, "The leader's commit index in AppendEntries."),
+    Field("raft.message_reject", Type.BOOL, "In a response, whether the vote or the entries were refused."),
 )
 
 EVENTS = {
-    "raft.init": "The process starts; its log, term and vote are those recorded with the event.",
-    "raft.bootstrap": "The process starts without any state, on purpose. The terms that it had passed through before "
-    "are judged apart when it reaches them again.",
-    "raft.restart": "The process starts again from what it had persisted (kind restart).",
+    "raft.init": "The process starts with the log, term and vote that the event records.",
+    "raft.bootstrap": (
+        "The process deliberately starts without any state. If it reaches a term that it had been in before, the two "
+        "visits are checked separately."
+    ),
+    "raft.restart": "The process restarts from its persisted state (kind restart).",
     "raft.crash": "The process stops (kind crash).",
     "raft.become_follower": "The process becomes or stays follower, in the term recorded.",
     "raft.become_pre_candidate": "The process asks whether it could win before it raises its term.",
     "raft.become_candidate": "The process starts an election in the term recorded; it has voted for itself.",
     "raft.become_leader": "The process won the election of the term recorded.",
-    "raft.learn_leader": "The process learns who leads (raft.leader) its term, or else raft.message_term.",
-    "raft.request_vote": "A vote request is sent or received; at the receiver with the vote that follows.",
+    "raft.learn_leader": "The process learns the leader (raft.leader) of its term, or else of raft.message_term.",
+    "raft.request_vote": "A vote request is sent or received. The receive carries the resulting vote.",
     "raft.request_vote_response": "A vote, or a refusal, is sent or received.",
     "raft.pre_vote": "A pre-vote request, which changes no term and no vote, is sent or received.",
-    "raft.pre_vote_response": "The answer to a pre-vote request is sent or received.",
-    "raft.append_entries": "AppendEntries is sent or received; at the receiver with the log change that follows.",
-    "raft.append_entries_response": "The answer to AppendEntries is sent or received.",
+    "raft.pre_vote_response": "The response to a pre-vote request is sent or received.",
+    "raft.append_entries": "AppendEntries is sent or received. The receive carries the resulting log change.",
+    "raft.append_entries_response": "The response to AppendEntries is sent or received.",
     "raft.take_snapshot": "The process takes a snapshot of what it has applied.",
-    "raft.install_snapshot": "A snapshot is sent or received; at the receiver with what it changes, if installed.",
-    "raft.install_snapshot_response": "The answer to a snapshot is sent or received.",
-    "raft.timeout_now": "The leader's wish that the receiver start an election at once is sent or received.",
+    "raft.install_snapshot": (
+        "A snapshot is sent or received. If it is installed, the receive carries the resulting changes."
+    ),
+    "raft.install_snapshot_response": "The response to a snapshot is sent or received.",
+    "raft.timeout_now": "The leader's request that the receiver start an election immediately is sent or received.",
     "raft.change_configuration": "The leader appends a configuration to its log.",
-    "raft.apply_configuration": "The process takes a configuration into use.",
+    "raft.apply_configuration": "The process starts to use a configuration.",
     "raft.propose": "The leader appends a client's command to its log.",
-    "raft.commit": "The commit index rises.",
+    "raft.commit": "The commit index advances.",
     "raft.apply": "One entry is applied to the state machine.",
     "raft.persist": "The process writes entries, a snapshot, or its term, vote and commit index to its disk.",
-    "raft.state": "State is recorded, nothing else is said.",
+    "raft.state": "The event only records the process's state.",
     "raft.client_request": "A client's request arrives or is sent.",
-    "raft.client_response": "The answer to a client is sent or arrives.",
-    "raft.admin_request": "An administrator's request for other members, or another leader, is sent or arrives.",
-    "raft.admin_response": "The answer to an administrator is sent or arrives.",
+    "raft.client_response": "The response to a client is sent or arrives.",
+    "raft.admin_request": "An administrator's request to change the members or the leader is sent or arrives.",
+    "raft.admin_response": "The response to an administrator is sent or arrives.",
 }
 
 
@@ -192,7 +212,7 @@ def _entries(number: object) -> str:
 
 
 def _vote_request(fields: Mapping[str, Any]) -> str:
-    text = _sent(fields, f"vote request of term {fields.get('raft.message_term', '?')}")
+    text = _sent(fields, f"vote request for term {fields.get('raft.message_term', '?')}")
     if fields.get("kind") == "receive" and fields.get("raft.vote") and fields.get("raft.vote") == fields.get("peer"):
         text += ", grants it"
     return text
@@ -211,25 +231,25 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
         f, _entries(f["raft.message_entries"]) if f.get("raft.message_entries") else "heartbeat"
     ),
     "raft.append_entries_response": lambda f: _sent(
-        f, "refusal" if f.get("raft.message_reject") else f"acknowledgement up to {f.get('raft.message_index', '?')}"
+        f, "refusal" if f.get("raft.message_reject") else f"acknowledgment up to {f.get('raft.message_index', '?')}"
     ),
     "raft.propose": lambda f: _log_change(f, "appends") if f.get("raft.log_from") else "appends",
     "raft.commit": lambda f: f"commits up to {f.get('raft.commit', '?')}",
     "raft.apply": lambda f: f"applies entry {f.get('raft.apply_index', '?')}, term {f.get('raft.apply_term', '?')}",
     "raft.become_pre_candidate": lambda f: f"asks whether it could win, in term {f.get('raft.term', '?')}",
-    "raft.pre_vote": lambda f: _sent(f, f"pre-vote request of term {f.get('raft.message_term', '?')}"),
+    "raft.pre_vote": lambda f: _sent(f, f"pre-vote request for term {f.get('raft.message_term', '?')}"),
     "raft.pre_vote_response": lambda f: _sent(f, "refusal" if f.get("raft.message_reject") else "pre-vote"),
     "raft.take_snapshot": lambda f: f"takes a snapshot up to {f.get('raft.snapshot_index', '?')}",
     "raft.install_snapshot": lambda f: _sent(f, f"snapshot up to {f.get('raft.message_index', '?')}"),
-    "raft.install_snapshot_response": lambda f: _sent(f, f"acknowledgement up to {f.get('raft.message_index', '?')}"),
+    "raft.install_snapshot_response": lambda f: _sent(f, f"acknowledgment up to {f.get('raft.message_index', '?')}"),
     "raft.timeout_now": lambda f: _sent(f, "call for an election"),
     "raft.change_configuration": lambda f: (
         f"appends entry {f['raft.log_from']}, configuration {_configuration(f)}"
         if "raft.log_from" in f
-        else "proposes a change of members"
+        else "proposes a membership change"
     ),
     "raft.admin_request": lambda f: _sent(f, "administrator's request"),
-    "raft.admin_response": lambda f: _sent(f, "answer to an administrator"),
+    "raft.admin_response": lambda f: _sent(f, "response to an administrator"),
     "raft.restart": lambda f: f"restarts in term {f.get('raft.term', '?')}",
     "raft.bootstrap": lambda f: "starts without any state",
     "raft.persist": _saved,

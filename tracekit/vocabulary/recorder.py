@@ -7,17 +7,17 @@ from tracekit.vocabulary.domain import Vocabulary
 
 VOCABULARY = Vocabulary(
     domain="recorder",
-    summary="What the Recorder says of itself, at the events of any system",
+    summary="Notes that the Recorder adds to the events of any system",
     fields=(
         Field(
             "recorder.torn",
             Type.BOOL,
-            "At a restart: the log ended in a torn line, of an event whose recording had not returned.",
+            "At a restart, true if the log ended in a torn line. The call that recorded that event had not returned.",
         ),
         Field(
             "recorder.context",
             Type.TEXT,
-            "At a receive: why its send is not known: what the message carried as context (`none`: nothing).",
+            "At a receive whose send is not known, the context that the message carried, or `none`.",
         ),
     ),
     events={},

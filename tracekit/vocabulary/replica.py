@@ -11,24 +11,27 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "replica.update", Type.TEXT_OR_INT,
-        "Delivery: the update's identity, unique among all updates of the run, whoever issued it.",
+        "The id of the delivered update. It must be unique among all updates of the run.",
     ),
     Field(
         "replica.digest", Type.TEXT_OR_INT,
-        "State: a digest of what clients may see of the replica's whole state, computed the same way everywhere; equal "
-        "states have equal digests. Bookkeeping that differs from replica to replica stays out of it.",
+        "A digest of all the replica's state that clients can see. Equal states must have equal digests on all "
+        "replicas, so leave out per-replica bookkeeping.",
     ),
     Field(
         "replica.server", Type.TEXT,
-        "Completion of a client's operation: the replica that answered it. Absent: each client counts as a replica.",
+        "The replica that served a client's operation, recorded with the response. If absent, each client is assumed "
+        "to use its own replica.",
     ),
 )  # fmt: skip
 
 EVENTS = {
-    "replica.deliver": "The update takes effect at this replica, its own updates included (internal). Merging a state "
-    "delivers every update in it: one event each; those that were delivered before may be left out.",
-    "replica.state": "The replica's state after all its events before this one (internal).",
-    "replica.reset": "The replica lost its state: from here on no update was delivered to it (internal).",
+    "replica.deliver": (
+        "An update, local or remote, takes effect at this replica (internal). Merging a state delivers every update in "
+        "it, so record one event for each. Updates that were already delivered may be left out."
+    ),
+    "replica.state": "The replica's state after all its earlier events (internal).",
+    "replica.reset": "The replica loses its state, including all updates delivered so far (internal).",
 }
 
 
@@ -45,7 +48,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 VOCABULARY = Vocabulary(
     domain="replica",
-    summary="Replicas: delivered updates, digests of states, who answered a client",
+    summary="Replicas: delivered updates, state digests, and the replica that served a client",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

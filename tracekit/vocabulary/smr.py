@@ -15,37 +15,40 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "smr.machine", Type.TEXT_OR_INT,
-        "Which machine the event is about, where processes keep copies of several (shards, groups, partitions), each "
-        "with indices of its own. Absent: there is one; at a crash or restart: all that the process keeps.",
+        "The state machine that the event is about, if processes replicate several (shards, groups, partitions), each "
+        "with its own indexes. If absent, there is only one. A crash or restart without it applies to all machines of "
+        "the process.",
     ),
     Field(
         "smr.index", Type.INT,
-        "The machine's state after the event contains the commands up to this index (slot); 1 is the first, 0 the "
-        "initial state. With smr.command: the index at which the command was applied. Every command has one of its "
-        "own, a no-op as well: those of a batch are numbered one by one.",
+        "The index (slot) of the last command in the machine's state after the event. The first command is 1, and 0 "
+        "is the initial state. With smr.command, it is the index at which that command is applied. Every command has "
+        "its own index, including no-ops and each command of a batch.",
     ),
-    Field("smr.command", Type.TEXT, "The event applies this command (its digest); equal command, equal digest."),
+    Field("smr.command", Type.TEXT,
+    "The command that the event applies, or its digest. Equal commands must have equal digests."),
     Field(
         "smr.request", Type.TEXT,
-        "The client's request that the command carries out, unique in the trace. Absent: it is no client's (a no-op).",
+        "The client's request that the command carries out, unique in the trace. If absent, the command is a no-op.",
     ),
     Field(
         "smr.executed", Type.BOOL,
-        "Whether the command was executed: false where the machine knew the request and only repeats its answer. "
-        "Absent: it was.",
+        "Whether the command was executed. False if the machine recognized the request and only repeated its "
+        "response. The default is true.",
     ),
-    Field("smr.state", Type.TEXT_OR_INT, "Digest of the machine's state after the event; equal state, equal digest."),
+    Field("smr.state", Type.TEXT_OR_INT,
+    "Digest of the machine's state after the event. Equal states must have equal digests."),
 )  # fmt: skip
 
 EVENTS = {
     "smr.init": "The machine starts in its initial state.",
-    "smr.restart": "It starts again from the state that it had made stable: that after smr.index (kind restart).",
-    "smr.install": "It takes over another copy's state: that after smr.index.",
-    "smr.crash": "It stops (kind crash).",
+    "smr.restart": "The machine restarts from its persisted state, which is the state after smr.index (kind restart).",
+    "smr.install": "The machine installs another replica's state, which is the state after smr.index.",
+    "smr.crash": "The machine stops (kind crash).",
     "smr.apply": "One command is applied.",
-    "smr.checkpoint": "The state is made stable.",
+    "smr.checkpoint": "The state is persisted.",
     "smr.client_request": "A client's request arrives or is sent.",
-    "smr.client_response": "The answer to a client is sent or arrives.",
+    "smr.client_response": "The response to a client is sent or arrives.",
 }
 
 
@@ -62,19 +65,19 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 
 def _apply(fields: Mapping[str, Any]) -> str:
     machine = f" of machine {fields['smr.machine']}" if "smr.machine" in fields else ""
-    known = ", which it has executed before" if fields.get("smr.executed") is False else ""
+    known = ", which it has already executed" if fields.get("smr.executed") is False else ""
     return f"applies command {fields.get('smr.index', '?')}{machine}: {fields.get('smr.command', '?')}{known}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "smr.init": lambda f: "starts in the initial state",
     "smr.restart": lambda f: f"restarts with the state after command {f.get('smr.index', '?')}",
-    "smr.install": lambda f: f"takes over the state after command {f.get('smr.index', '?')}",
+    "smr.install": lambda f: f"installs the state after command {f.get('smr.index', '?')}",
     "smr.crash": lambda f: "crashes",
     "smr.apply": _apply,
-    "smr.checkpoint": lambda f: f"makes the state after command {f.get('smr.index', '?')} stable",
+    "smr.checkpoint": lambda f: f"persists the state after command {f.get('smr.index', '?')}",
     "smr.client_request": lambda f: _sent(f, "request"),
-    "smr.client_response": lambda f: _sent(f, "answer"),
+    "smr.client_response": lambda f: _sent(f, "response"),
 }
 
 VOCABULARY = Vocabulary(

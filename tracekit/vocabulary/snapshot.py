@@ -16,56 +16,60 @@ from tracekit.vocabulary.domain import Vocabulary
 FIELDS = (
     Field(
         "snapshot.id", Type.TEXT_OR_INT,
-        "Which snapshot a recording, a marker or a channel state belongs to. With colours: 1, 2, 3, ...",
+        "The snapshot that a recorded state, marker or channel state belongs to. With colors, it must be 1, 2, 3, ...",
     ),
     Field(
         "snapshot.value", Type.INT,
-        "Share of a conserved quantity (money, tokens): of the recorded state, of a recorded channel state, or what a "
-        "message of the computation carries.",
+        "The amount of a conserved quantity (money, tokens) in a recorded state, a recorded channel state or an "
+        "application message.",
     ),
     Field(
         "snapshot.total", Type.INT,
-        "The conserved quantity of the whole system, as declared; at any event, the same everywhere.",
+        "The declared total of the conserved quantity. Record it at any event, always with the same value.",
     ),
     Field(
         "snapshot.balance", Type.INT,
-        "What the process holds of the conserved quantity after the event. Without snapshot.total, the balances at "
-        "snapshot.init give the total, or else those at other events together with the amounts of the messages.",
+        "The amount of the conserved quantity that the process holds after the event. Without snapshot.total, the "
+        "total comes from the balances at snapshot.init, or else from those at other events and the amounts in "
+        "messages.",
     ),
     Field(
         "snapshot.outgoing", Type.TEXTS,
-        "Processes that this process has a channel to; at any one of its events. Never recorded: channels are those "
-        "that carried a message.",
+        "The processes that this process has a channel to, recorded at any of its events. If never recorded, the "
+        "channels are those that carried a message.",
     ),
-    Field("snapshot.channel_from", Type.TEXT, "Channel state: the sender's end of the channel; its receiver records."),
+    Field("snapshot.channel_from", Type.TEXT,
+    "In a channel state, the channel's sender. The receiver records the event."),
     Field(
         "snapshot.messages", Type.TEXTS,
-        "Channel state: the messages in it, by snapshot.item or else by message, in the order received; numbers may "
-        "stand as numbers.",
+        "In a channel state, the messages in the order received, identified by snapshot.item or else by message. "
+        "Numeric ids may be written as numbers.",
     ),
     Field(
         "snapshot.item", Type.TEXT_OR_INT,
-        "A message's identity as the system itself knows it, where that is not message; unique in the trace.",
+        "The system's own id for a message, if it differs from message. It must be unique in the trace.",
     ),
     Field(
         "snapshot.color", Type.INT,
-        "Message of the computation, Lai and Yang: the latest snapshot that its sender had recorded, 0 before the "
-        "first. The message is red for that snapshot and those before it, white for those after it.",
+        "In an application message under Lai and Yang's algorithm, the latest snapshot that the sender had recorded, "
+        "or 0 before the first. The message is red for that snapshot and earlier ones, and white for later ones.",
     ),
     Field(
         "snapshot.before_receive", Type.BOOL,
-        "Recording: true where the state is the one before the process's last receive, which made it record.",
+        "True if the recorded state is the one before the process's last receive, which triggered the recording.",
     ),
 )  # fmt: skip
 
 EVENTS = {
-    "snapshot.init": "A process that takes part starts, with its outgoing channels and the conserved total.",
-    "snapshot.record": "The process records its state: the one after all its events before this one (internal).",
+    "snapshot.init": "A process starts. The event lists its outgoing channels and the conserved total.",
+    "snapshot.record": "The process records its state, which includes all its earlier events (internal).",
     "snapshot.marker": "A marker is sent or received.",
     "snapshot.channel_state": "The process records the state of one of its incoming channels (internal).",
     "snapshot.in_channel": "The process notes one message (snapshot.item) as part of a channel's state. A mapping "
     "collects these into the next snapshot.channel_state of that channel, if it has no list of its own (internal).",
-    "snapshot.count": "Lai and Yang: how many white messages were sent on a channel, sent or received.",
+    "snapshot.count": (
+        "In Lai and Yang's algorithm, the number of white messages sent on a channel is sent or received."
+    ),
 }
 
 

@@ -29,7 +29,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         verb = "failed" if fields.get("span.status") == "error" else "ended"
         return f"{what} {verb}" + ("" if took is None else f" after {duration(took)}")
     if name == "span.receive":
-        return f"{what} takes a message" + ("" if peer is None else f" from {peer}")
+        return f"{what} receives a message" + ("" if peer is None else f" from {peer}")
     return f"{what} sends a message" if name == "span.send" else name
 
 
@@ -38,22 +38,24 @@ VOCABULARY = Vocabulary(
     summary="Spans of requests, as OpenTelemetry, Jaeger and Zipkin record them",
     fields=(
         Field("span.trace", Type.TEXT, "The request that the span belongs to: its trace id."),
-        Field("span.id", Type.TEXT, "The span's id, unique in its request but for the two halves of a call."),
-        Field("span.parent", Type.TEXT, "Beginning: the id of the span that caused it, be it recorded or not."),
-        Field("span.links", Type.TEXT, "Beginning: the spans that it links to, each TRACE-SPAN, separated by spaces."),
-        Field("span.name", Type.TEXT, "The operation: GET /cart."),
+        Field("span.id", Type.TEXT,
+        "The span's id. It is unique in its request, except that the two halves of a call may share one."),
+        Field("span.parent", Type.TEXT,
+        "At the start, the id of the parent span, whether or not that span is recorded."),
+        Field("span.links", Type.TEXT, "At the start, the linked spans, each as TRACE-SPAN, separated by spaces."),
+        Field("span.name", Type.TEXT, "The operation, such as GET /cart."),
         Field("span.kind", Type.TEXT, "client, server, producer, consumer or internal."),
-        Field("span.service", Type.TEXT, "The service; where spans of it overlap, it has several processes."),
-        Field("span.instance", Type.TEXT, "Which instance of the service; each has a clock of its own."),
-        Field("span.status", Type.TEXT, "End: error, or ok. Absent: nobody said."),
-        Field("span.error", Type.TEXT, "End: what went wrong."),
-        Field("span.duration_ns", Type.INT, "End: how long it took.", unit="ns"),
+        Field("span.service", Type.TEXT, "The service. If its spans overlap, it has several processes."),
+        Field("span.instance", Type.TEXT, "The instance of the service. Each has its own clock."),
+        Field("span.status", Type.TEXT, "At the end, error or ok. If absent, no status was set."),
+        Field("span.error", Type.TEXT, "At the end, what went wrong."),
+        Field("span.duration_ns", Type.INT, "At the end, how long the span took.", unit="ns"),
     ),
     events={
         "span.start": "A span begins: a call is sent, or received by its server.",
-        "span.end": "A span ends: an answer is sent, or received by its caller.",
+        "span.end": "A span ends: a response is sent, or received by its caller.",
         "span.send": "A span that was itself caused by a message causes one in another process.",
-        "span.receive": "A span takes one more message: a consumer's batch.",
+        "span.receive": "A span receives another message, as in a consumer's batch.",
     },
     describe=describe,
 )  # fmt: skip

@@ -26,20 +26,21 @@ VOCABULARY = Vocabulary(
     domain="watch",
     summary="Watches: the changes that a store reports to its clients, by revision",
     fields=(
-        Field("watch.id", Type.TEXT_OR_INT, "Which of the process's watches. Absent: it has one at a time."),
+        Field("watch.id", Type.TEXT_OR_INT,
+        "Identifies one of the process's watches. If absent, the process has one watch at a time."),
         Field("watch.key", Type.TEXT_OR_INT, "The key that changed; at watch.create, the key that is watched."),
-        Field("watch.prefix", Type.BOOL, "At watch.create: all keys that begin with watch.key are watched."),
+        Field("watch.prefix", Type.BOOL, "At watch.create, true if all keys that begin with watch.key are watched."),
         Field(
             "watch.revision", Type.INT,
-            "The revision of the change, or of the progress notification; at watch.create, the first revision that is "
-            "asked for (absent or 0: from now on).",
+            "The revision of the change or progress notification. At watch.create, the first revision that is "
+            "requested. If that is absent or 0, the watch starts at the current revision.",
         ),
         Field("watch.response", Type.INT, "Which of the watch's responses the event came in."),
-        Field("watch.type", Type.TEXT, "What the change was: put or delete."),
+        Field("watch.type", Type.TEXT, "The type of change: put or delete."),
         Field("watch.value", Type.TEXT_OR_INT, "The value that was put, written like the field value of operations."),
         Field("watch.created", Type.BOOL, "Whether the key did not exist before the change."),
         Field("watch.previous_revision", Type.INT, "The revision of the key's previous change, if it existed."),
-        Field("watch.previous_value", Type.TEXT_OR_INT, "The value that the key had since that revision."),
+        Field("watch.previous_value", Type.TEXT_OR_INT, "The value that the key has had since that revision."),
     ),
     events={
         "watch.create": "The process starts a watch. An earlier one with the same watch.id has ended.",

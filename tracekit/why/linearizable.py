@@ -38,7 +38,10 @@ def _why_absent(phrases: Phrases, operation: int) -> str:
     noun, outcome = phrases.noun(operation), phrases.history.operations.outcome[operation]
     if outcome == Outcome.INFO:
         unanswered = phrases.unanswered(operation)
-        return f"The {noun} {unanswered}, so it need not take effect. One order fits every response without it."
+        return (
+            f"The {noun} {unanswered}, so it need not take effect. There is an order that explains every response "
+            "without it."
+        )
     if outcome == Outcome.FAIL:
         return f"The {noun} failed. Under this model, a failed call has no effect and says nothing about the state."
     return f"Under this model, the response of this {noun} says nothing about the state."
@@ -123,7 +126,7 @@ class _Story:
         expected = self.actions.differs[self.position]
         if state and expected != ANY and self.actions.effect[self.position] == ANY:
             when += f" and not {self.actions.values.text(int(expected))}"
-        return f"In one order that fits {responses}, {self.this} {place}{when}."
+        return f"In one order that explains {responses}, {self.this} {place}{when}."
 
     def _source(self, before: list[int]) -> int | None:
         """The update that the response reflects: a register's last one, or the only insertion of an element."""

@@ -18,18 +18,24 @@ from tracekit.results import CheckResult, WitnessEvent
 from tracekit.why.explanation import MAX_MENTIONED, Phrases, Timing, sentence
 
 RULES = {
-    "consistency.sequential": "Sequential consistency keeps each client's own order and ignores real time.",
-    "consistency.causal-convergence": "Under causal convergence, a read returns the last write in its causal past, by "
-    "one order of writes that all clients share. Real time does not count.",
-    "consistency.causal-memory": "Under causal memory, each client sees the writes in its own order, which must keep "
-    "causes before effects. Real time does not count.",
+    "consistency.sequential": "Sequential consistency preserves each client's program order and ignores real time.",
+    "consistency.causal-convergence": (
+        "Under causal convergence, a read returns the last write in its causal past, according to one order of writes "
+        "that all clients share. Real time is ignored."
+    ),
+    "consistency.causal-memory": (
+        "Under causal memory, each client may see the writes in a different order, as long as causes precede effects. "
+        "Real time is ignored."
+    ),
     "consistency.causal": "Under causal consistency, a read may return any write that was not overwritten in its "
-    "causal past. Real time does not count.",
-    "consistency.pram": "Under PRAM, each client sees the writes in its own order, which must keep the order of each "
-    "writer. Real time does not count.",
-    "session.read-your-writes": "Read your writes only obliges a read to reflect its own client's earlier writes.",
-    "session.monotonic-reads": "Monotonic reads only obliges a read to reflect what its client has read before.",
-    "session.monotonic-writes": "Monotonic writes only forbids seeing one client's writes out of their order.",
+    "causal past. Real time is ignored.",
+    "consistency.pram": (
+        "Under PRAM, each client may see the writes in a different order, as long as each writer's order is preserved. "
+        "Real time is ignored."
+    ),
+    "session.read-your-writes": "Read your writes only requires a read to reflect its own client's earlier writes.",
+    "session.monotonic-reads": "Monotonic reads only requires a read to reflect what its client has read before.",
+    "session.monotonic-writes": "Monotonic writes only forbids seeing one client's writes out of order.",
     "session.writes-follow-reads": "Writes follow reads only orders a write after what its client had read.",
 }
 """What each model demands, strongest first."""
@@ -115,7 +121,7 @@ class SessionCertificate:
         opening = this.capitalize()
         if self._lists_reads and operation in position:
             whose = f"{self.history.who(operation)}'s responses" if "views" in self.certificate else "every response"
-            opening = f"In one order that fits {whose}, {this}"
+            opening = f"In one order that explains {whose}, {this}"
         if source == INITIAL:
             yield f"{opening} sees the initial value of {key}."
             return
@@ -141,5 +147,5 @@ class SessionCertificate:
         if is_causal and (source == INITIAL or (self.certificate.get("kind") == "arbitration" and write in position)):
             return sentence(f"{fact}, but it is not in the causal past of {this}")
         if is_causal:
-            return sentence(f"{fact}, but no causal chain leads from the write that {this} sees through it to {this}")
-        return sentence(f"{fact}, but this model does not oblige {this} to return it")
+            return sentence(f"{fact}, but it does not lie causally between {this} and the write that {this} sees")
+        return sentence(f"{fact}, but this model does not require {this} to return it")

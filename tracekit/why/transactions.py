@@ -46,10 +46,12 @@ class CommitOrder:
     def explain(self, txn: int) -> tuple[tuple[str, ...], tuple[WitnessEvent, ...]]:
         """The sentences about a transaction, and the part of the order that they mention."""
         if self.txns.failed[txn]:
-            return ("The transaction aborted, so the level constrains nothing that it read.",), ()
+            return ("The transaction aborted, so the level does not constrain its reads.",), ()
         if len(self.order) and self.position[txn] < 0:
             why = self.phrases.unanswered(txn)
-            return (f"The transaction {why}, so it need not commit. One order fits every read without it.",), ()
+            return (
+                f"The transaction {why}, so it need not commit. There is an order that explains every read without it.",
+            ), ()
         mentioned: dict[int, dict[int, None]] = {txn: {}}
         sentences = [*self._where(txn)]
         low, high = np.searchsorted(self.reads.txn, np.array([txn, txn + 1], self.reads.txn.dtype)).tolist()
@@ -97,7 +99,7 @@ class CommitOrder:
         if writer == NONE or (writer == self.txns.initial and not is_plain):
             return
         if writer == self.txns.initial:
-            yield f"{read}, and sees no other transaction's change of that key."
+            yield f"{read}, and sees no other transaction's change to that key."
         else:
             did = f", which {self.txns.describe(source)}" if source != NONE else ""
             mentioned.setdefault(writer, {}).update({source: None} if did else {})
@@ -124,4 +126,4 @@ class CommitOrder:
             return "it comes later in this order"
         if self.sees is not None and self.position[other] >= self.sees[self.position[txn]]:
             return "it is not in the snapshot"
-        return "this level does not oblige the read to see it"
+        return "this level does not require the read to see it"

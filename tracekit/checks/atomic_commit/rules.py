@@ -43,7 +43,7 @@ commit_rule = partial(rule, Transactions, domain="commit")
 @commit_rule("atomic-commit.one-vote", "vote", method="votes by transaction and process")
 def one_vote(transactions: Transactions) -> Finding:
     """Each process has exactly one vote."""
-    return _never_changed(transactions, VOTE, "vote-changed", "voted", "A process has one vote.")
+    return _never_changed(transactions, VOTE, "vote-changed", "voted", "A process may vote only once.")
 
 
 @commit_rule("atomic-commit.agreement", "decided transaction", method="decisions by transaction")
@@ -64,7 +64,7 @@ def agreement(transactions: Transactions) -> Finding:
         return transactions.violation(
             "different-decisions",
             f"{listed(committed)} committed {name}, and {listed(aborted)} aborted it. "
-            "All that decide on a transaction must decide the same.",
+            "All participants must reach the same decision.",
             transactions.texts_of(*began, *decisions.at[pair]),
             facts={"transaction": name, "committed": committed, "aborted": aborted},
             rivals=decisions.at[pair],
@@ -92,7 +92,7 @@ def _never_changed(transactions: Transactions, act: Act, anomaly: str, verb: str
         process, name = transactions.name(first), transactions.txn_name(own.txn[0])
         crash = first + np.flatnonzero(transactions.crashes[first:second])[:1]
         failed = "".join(transactions.event(at) for at in crash)
-        forgot = f" It failed in between ({failed}) and forgot." if failed else ""
+        forgot = f" It failed in between ({failed}) and lost its state." if failed else ""
         return transactions.violation(
             anomaly,
             f"{process} {verb} {words[own.value[0]]} on {name} and later {words[1 - own.value[0]]}. {rule}{forgot}",
@@ -129,7 +129,7 @@ def validity(transactions: Transactions) -> Finding:
             why = f"without {'a' if silent else 'knowing the'} yes vote of {listed(names)}"
         return transactions.violation(
             anomaly,
-            f"{process} committed {name} {why}. Commit may be decided only if all participants have voted yes.",
+            f"{process} committed {name} {why}. A transaction may commit only if all participants have voted yes.",
             transactions.texts_of(*transactions.began(txn), *shown.at[:MAX_NAMED], at),
             facts={"transaction": name, "process": process, "participants at fault": names},
         )
@@ -192,7 +192,7 @@ def _why_unclear(transactions: Transactions, members: Members, act: Act) -> Stat
             Why.EVENTS_MISSING,
             f"whether {decider} knew the {act.noun} of {name} is not recorded (receipts of {message})",
         )
-    return Statement(Why.EVENTS_MISSING, f"the {act.noun} of {name} may be missing in the recording")
+    return Statement(Why.EVENTS_MISSING, f"the {act.noun} of {name} may be missing from the log")
 
 
 @commit_rule("atomic-commit.commit-when-possible", "decided transaction", method="votes received before aborts")
@@ -231,7 +231,7 @@ def commit_when_possible(transactions: Transactions) -> Finding:
 
     def why(decision: int) -> Statement:
         if decision >= len(made):
-            return Statement(Why.EVENTS_MISSING, "who made this decision is not recorded")
+            return Statement(Why.EVENTS_MISSING, "the process that made this decision is not recorded")
         open_ = (voters.decision == decision) & ((had_vote == MAYBE) | (failed == MAYBE))
         return _why_unclear(transactions, voters[open_], VOTE)
 
@@ -276,7 +276,8 @@ def termination(transactions: Transactions) -> Finding:
         return transactions.violation(
             "never-decided",
             f"{listed(names)} voted yes on {name} and never decided, although all failures were repaired and the run "
-            f"was left alone. {transactions.name(others[0]) if len(others) else 'Nobody'} did.",
+            f"was quiescent. {transactions.name(others[0]) if len(others) else 'No other process'} "
+            f"{'did decide' if len(others) else 'decided either'}.",
             transactions.texts_of(late.at[0], *others, last),
             facts={"transaction": name, "undecided": names},
         )
@@ -294,7 +295,7 @@ def termination(transactions: Transactions) -> Finding:
         describe,
         reasons=reasons,
         facts={"undecided": len(waiting)},
-        rests_on=(Statement(Assumed.COVERAGE, "quiescence: nothing moved any more at the end (declared)"),)
+        rests_on=(Statement(Assumed.COVERAGE, "quiescence: the system was idle at the end (declared)"),)
         if len(waiting) and not excuse
         else (),
     )
@@ -303,7 +304,7 @@ def termination(transactions: Transactions) -> Finding:
 def _why_unsettled(transactions: Transactions) -> Statement | None:
     """Why an undecided process may still decide; None if the run is over and all failures are repaired."""
     if not transactions.trace.run.quiescent:
-        return Statement(Why.NOT_SETTLED, "the run is not marked quiescent: it may have ended too early")
+        return Statement(Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended too early")
     last = np.flatnonzero(np.append(transactions.first[1:], True)[: len(transactions.rows)])
     crashed = transactions.kind(Kind.CRASH) | transactions.named("commit.crash")
     down = [transactions.name(at) for at in last[crashed[last]]]
@@ -368,14 +369,16 @@ def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64)
 
 
 def _remark(facts: dict[str, Any]) -> str:
-    words = f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} asked for the decision"
+    words = f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} of which had to ask for the decision"
     longest = facts.get("longest") or []
     if facts["blocked"] and longest:
         first = longest[0]
-        words += f"; longest blocked: {first['process']} for {duration(first['blocked_ns'])} on {first['transaction']}"
+        words += (
+            f"; {first['process']} was blocked longest, for {duration(first['blocked_ns'])} on {first['transaction']}"
+        )
         words += f", holding {', '.join(map(str, first['held'][:4]))}" if first["held"] else ""
     elif longest:
-        words += f"; uncertain for {duration(facts['uncertain_ns']['longest'])} at most"
+        words += f"; participants were uncertain for at most {duration(facts['uncertain_ns']['longest'])}"
     return words + (f"; {facts['never ended']:,} never decided" if facts["never ended"] else "")
 
 
@@ -431,7 +434,7 @@ def pre_commit(transactions: Transactions) -> Finding:
 
 def _describe_uncertainty(process: str, names: Sequence[str]) -> str:
     """Says what was wrong at the commit: the process was uncertain, or did not know that others were committable."""
-    faults = ["while it was uncertain itself"] if process in names else []
+    faults = ["while it was still uncertain"] if process in names else []
     others = [name for name in names if name != process]
     if others:
         were = "was" if len(others) == 1 else "were"

@@ -158,11 +158,11 @@ class Transactions(Timeline):
         if not len(lost):
             return acts, ()
         first = lost[np.argmin(self.rows[lost])]
-        why = f"is neither {' nor '.join(act.values)}" if value[first] == OTHER else "stands without commit.txn"
+        why = f"is neither {' nor '.join(act.values)}" if value[first] == OTHER else "has no commit.txn"
         return acts, (
             Statement(
                 Why.FIELD_MISSING,
-                f"{count(len(lost), 'value')} of {act.field} cannot be used: at {self.event(first)} it {why}",
+                f"{count(len(lost), 'value')} of {act.field} cannot be used (the one at {self.event(first)} {why})",
             ),
         )
 

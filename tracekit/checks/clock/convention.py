@@ -67,15 +67,16 @@ class Convention:
                 continue
             if is_convention(kept, advanced):
                 may[code] = False
-                still.append(f"{name} do not tick (inferred: {kept:,} of {kept + advanced:,} keep the clock)")
+                still.append(
+                    f"{name} do not tick (inferred: {kept:,} of {kept + advanced:,} leave the clock unchanged)"
+                )
             else:
                 unsure.append(name)
                 doubts.append(
                     Statement(
                         Why.AMBIGUOUS,
-                        f"the clock stood still at {count(kept, CLASSES[code])} and advanced at {advanced:,}: "
-                        f"that is wrong, "
-                        "unless events are missing (--complete says that none are)",
+                        f"the clock did not advance at {count(kept, CLASSES[code])} but did at {advanced:,}, which is "
+                        "wrong unless events are missing (--complete declares that none are)",
                     )
                 )
         words = "; ".join(still) if still else "every event ticks"

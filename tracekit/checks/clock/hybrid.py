@@ -101,8 +101,10 @@ class HybridClocks(LogicalClocks):
         follow, broke = (int((judged & (errors == e)).sum()) for e in (HybridError.NONE, HybridError.WRONG_COUNT))
         if broke == 0 or is_convention(follow, broke):
             return True, []
-        words = f"c is not judged: {broke:,} of {follow + broke:,} events count otherwise than in the paper"
-        return False, [Statement(Assumed.CONVENTION, words, choice="c is not judged")]
+        words = (
+            f"c is not checked, because {broke:,} of {follow + broke:,} events do not follow the paper's counting rule"
+        )
+        return False, [Statement(Assumed.CONVENTION, words, choice="c is not checked")]
 
     def judge(self) -> Errors:
         """Compares each event with its largest cause. O(n)."""
@@ -158,7 +160,9 @@ class HybridClocks(LogicalClocks):
             why = f" It follows {self.event(cause)}, which has {self.stamp(cause)}." if cause >= 0 else ""
         else:
             expected = f"at least {reading}" if code == BEHIND else f"at most {max(reading, before)}"
-            heard = f" and it had heard of {before} ({self.event(cause)})" if code == AHEAD else ""
+            heard = (
+                f" , and the largest time that it had seen was {before} ({self.event(cause)})" if code == AHEAD else ""
+            )
             right, why = f"({expected}, …)", f" The clock of {self.process(row)} showed {reading}{heard}."
         sentence = self.should_be(row, "hybrid time", stamp, right) + why
         stamps = {at: [self.stamp(at)] for at in (cause, row) if at >= 0 and (at == row or code != BEHIND)}
@@ -175,7 +179,7 @@ def hybrid(clocks: HybridClocks) -> Finding:
     halves = (
         (
             Statement(
-                Why.FIELD_MISSING, f"{clocks.halves:,} events have one half of a timestamp ({' or '.join(COLUMNS)})"
+                Why.FIELD_MISSING, f"{clocks.halves:,} events have only half of a timestamp ({' or '.join(COLUMNS)})"
             ),
         )
         if clocks.halves
@@ -241,15 +245,17 @@ def follows_readings(
         if is_convention(follows, breaks).any() and breaks.sum() <= broke.sum():
             best, follow, broke = unit, follows, breaks
     if not best:
-        return np.zeros_like(readable), ["l is not judged by time_ns, which is not the reading that it was taken from"]
+        return np.zeros_like(readable), [
+            "l is not compared with time_ns, because it comes from a different clock reading"
+        ]
     fine = np.bincount(process[readable & (reading % COARSE != 0)], minlength=count) > 0
     exact = is_convention(follow, broke) & fine & (best == 1)
     remarks = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
     excused = int(broke[~exact].sum())
     if excused:
         words = (
-            f"at {excused:,} events l is not time_ns, and is not judged by it: that reading may have been taken at "
-            "another moment than the one that the clock used"
+            f"l differs from time_ns at {count(excused, 'event')}, where it is not compared, because the clock may "
+            "have been read at a different moment"
         )
         remarks.append(Statement(Assumed.CONVENTION, words, choice="l is not always time_ns" if best == 1 else ""))
     return readable & exact[process], remarks

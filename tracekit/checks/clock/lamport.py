@@ -133,16 +133,18 @@ def unmatched(clocks: LamportClocks) -> Finding:
     explained, why = execution.derive(Channels).missing(Kind.SEND, rows)
     return never(
         Facts(rows), lambda i: _violation(clocks, int(rows[i])), explained,
-        why and why.reworded(f"it is stamped no later than each send that fits, but {why}"), examined=len(counts),
+        why and why.reworded(
+            f"its timestamp is not greater than that of any matching send, but {why}"
+        ), examined=len(counts),
         facts={name: number for name, number in facts.items() if number},
-        remark=f"{count(len(counts), 'receive')} without ids: {one:,} can belong to one send, {several:,} to several",
+        remark=f"{count(len(counts), 'receive')} without ids: {one:,} with one possible send, {several:,} with several",
     )  # fmt: skip
 
 
 def _violation(clocks: LamportClocks, row: int) -> Violation:
     clock, fitting = clocks.clock, _fitting_sends(clocks, row)
     first = int(fitting[np.argmin(clock[fitting])])
-    which = f"each of the {len(fitting):,} sends that may be its own" if len(fitting) > 1 else "the only send that fits"
+    which = f"each of the {len(fitting):,} possible sends" if len(fitting) > 1 else "the only possible send"
     account = clocks.not_greater(row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1)
     sentence = (
         f"{clocks.should_be(row, 'Lamport time', *account.facts.values())} It must be greater than that of its send, "

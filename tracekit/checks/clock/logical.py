@@ -28,24 +28,24 @@ from tracekit.rules.rule import Finding, together
 WENT_BACK, STOOD_STILL, NOT_AFTER_SEND, MISSING_MERGE, FROM_THE_FUTURE, OWN_JUMPED, RESTARTED = range(1, 8)
 UNKNOWN_PROCESS, DUPLICATE, MISSING, WRONG_COUNT, BEHIND, AHEAD = range(8, 14)
 ANOMALIES = {
-    WENT_BACK: ("clock-went-back", "a process's clock only grows"),
+    WENT_BACK: ("clock-went-back", "a process's clock never decreases"),
     STOOD_STILL: ("missing-increment", "each event advances its process's clock"),
     NOT_AFTER_SEND: ("receive-not-after-send", "a receive is later than its send"),
-    MISSING_MERGE: ("missing-merge", "a receive knows all that its message knew"),
-    FROM_THE_FUTURE: ("knowledge-from-the-future", "no event knows more than its past"),
+    MISSING_MERGE: ("missing-merge", "a receive merges the clock of its message"),
+    FROM_THE_FUTURE: ("knowledge-from-the-future", "a clock counts only events in its causal past"),
     OWN_JUMPED: ("own-component-jumped", "an event advances its own component by one"),
-    RESTARTED: ("restart-reset-clock", "a restart keeps the clock"),
-    UNKNOWN_PROCESS: ("unknown-process", "no event knows more than its past"),
-    DUPLICATE: ("duplicate-event", "each event has its own place (process, seq)"),
-    MISSING: ("missing-event", "the places of a process that is recorded from start to end have no gap"),
-    WRONG_COUNT: ("wrong-count", "c is one more than the largest c that came with the same l, and 0 with a new l"),
+    RESTARTED: ("restart-reset-clock", "a restart preserves the clock"),
+    UNKNOWN_PROCESS: ("unknown-process", "a clock counts only events in its causal past"),
+    DUPLICATE: ("duplicate-event", "each event has a unique sequence number in its process"),
+    MISSING: ("missing-event", "a complete log has no gaps in its sequence numbers"),
+    WRONG_COUNT: ("wrong-count", "c is one more than the largest c seen with the same l, and 0 with a new l"),
     BEHIND: ("behind-own-clock", "l is at least the process's own physical reading"),
-    AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it heard of"),
+    AHEAD: ("ahead-of-every-clock", "l is the process's own physical reading, or one that it received"),
 }
 """By error code, the name of the anomaly and the rule that it breaks."""
 BY_CONVENTION = tuple(ANOMALIES[code][0] for code in (STOOD_STILL, OWN_JUMPED, WRONG_COUNT, BEHIND, AHEAD))
 """The anomalies that another convention would allow."""
-DECLARE = "; if all were, declare it (--complete, or `coverage` in tracekit.run)"
+DECLARE = "; if the log is complete, declare that with --complete or `coverage` in tracekit.run"
 UNLIMITED = 1 << 40
 """Stands for an unlimited number of missing events."""
 
@@ -278,7 +278,7 @@ class LogicalClocks(RowView):
         missing = {"gaps in seq": len(self._gaps(False)), "zeros taken as no timestamp": self.timed.absent}
         facts = {**self.errors.facts, **{name: n for name, n in {**missing, **(facts or {})}.items() if n}}
         causes, count = self.errors.causes(self.execution).tolist(), self.timed.count
-        why = Statement(Why.EVENTS_MISSING, f"its clock is right only if events before it were not recorded{DECLARE}")
+        why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}")
         own = Finding(count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why)
         compared = self.compared or causes or any(other.examined for other in others)
         for other in others:
@@ -287,7 +287,9 @@ class LogicalClocks(RowView):
         assumed = self.inferences if self.convention.textbook else (ticks, *self.inferences)
         return together(
             self, "event", own, *others, examined=count if compared else 0, facts=facts,
-            method="; ".join(["local: previous event and send", self.convention.words, *self.inferences]),
+            method="; ".join([(
+                "each event against its predecessor and its send"
+            ), self.convention.words, *self.inferences]),
             reasons=(*self.convention.doubts, *reasons), remark="".join(other.remark for other in others),
             rests_on=tuple(Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words)) for words in assumed),
         )  # fmt: skip
@@ -314,7 +316,7 @@ class LogicalClocks(RowView):
         """Describes an event whose timestamp does not exceed that of its cause."""
         is_send = cause == self.messages.send_of[row]
         same = "also " if stamp(row) == stamp(cause) else ""
-        why = f"{'Its send' if is_send else 'The event before it'}, {self.event(cause)}, {same}has {stamp(cause)}."
+        why = f"{'Its send' if is_send else 'The previous event'}, {self.event(cause)}, {same}has {stamp(cause)}."
         if not is_send and self.timed.restarted[row]:
             why += " A restart must not reset the clock."
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}
@@ -323,8 +325,8 @@ class LogicalClocks(RowView):
         return Account(f"{self.should_be(row, f'{noun} time', *facts.values())} {why}", [cause], facts, picture)
 
     def should_be(self, row: int, noun: str, recorded: object, expected: object) -> str:
-        """``The vector clock of b:0 is [1, 1], should be [2, 1].``"""
-        return f"The {noun} of {self.event(row)} is {recorded}, should be {expected}."
+        """``The vector clock of b:0 is [1, 1], but should be [2, 1].``"""
+        return f"The {noun} of {self.event(row)} is {recorded}, but should be {expected}."
 
     def _describe_seq(self, row: int, code: int) -> Account:
         """Describes a sequence number that two events have, or that none has."""
@@ -335,7 +337,7 @@ class LogicalClocks(RowView):
             sentence = f"Two rows claim to be event {seq} of {process}: {trace.place(earlier)} and {trace.place(row)}."
         else:
             missing = f"event {last + 1}" if seq == last + 2 else f"events {last + 1} to {seq - 1}"
-            sentence = f"{process} is declared recorded from start to end, but lacks {missing}."
+            sentence = f"{process} has a log that is declared complete, but it lacks {missing}."
         return Account(sentence, [earlier], {"recorded": seq, "expected": last + 1})
 
 

@@ -10,8 +10,10 @@ from tracekit.execution import Execution
 NOTES = {
     "Lamport": "A Lamport clock is a counter. It must grow with each event and across each message.",
     "hybrid": "A hybrid clock is a physical time and a counter. It must grow with each event and across each message.",
-    "vector": "A vector clock counts the events of each process that an event knows of. An event takes the larger "
-    "counts of its previous event and of the message that it receives, and then counts itself.",
+    "vector": (
+        "A vector clock counts, for each process, the events in an event's causal past. An event takes the "
+        "component-wise maximum of the previous vector and the received one, and then increments its own component."
+    ),
 }
 
 

@@ -54,21 +54,21 @@ def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
         row, got, sent = (int(column[short[i]]) for column in (receives, needed, early))
         source = f" from {trace.processes[peer[row]]}" if peer[row] >= 0 else ""
         sentence = (
-            f"With {clocks.event(row)}, {clocks.process(row)} has received {count(got, 'message')}{source}, but its "
+            f"By {clocks.event(row)}, {clocks.process(row)} has received {count(got, 'message')}{source}, but its "
             f"clock is ahead of {f'only {sent:,}' if sent else 'none'} of the sends. A receive must merge the clock of "
             "its message."
         )
         own = sends[(trace.process[sends] == peer[row]) & isin(peer[sends], [trace.process[row], NOBODY])]
         account = Account(sentence, own[got - 1 : got].tolist(), {"recorded": sent, "expected": got})
-        unless = "The messages have no ids, so one that arrived twice, or a send that was not logged, would explain it."
+        unless = "The messages have no ids, so a duplicate delivery or an unlogged send would explain it."
         return replace(clocks.report(code, account, row, 0), unless=unless)
 
-    why = Statement(Why.EVENTS_MISSING, f"its clock is right only if a send was not recorded{DECLARE}")
+    why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}")
     explained = (peer[receives[short]] == NOBODY) & (not clocks.whole)
     if not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
         explained |= early[short] > 0
-        advice = "if none can, declare it: assume.channels.duplicates = false in tracekit.toml"
-        why = Statement(Why.EVENTS_MISSING, f"its clock is right only if a message arrived twice; {advice}")
+        advice = "if that is impossible, set assume.channels.duplicates = false in tracekit.toml"
+        why = Statement(Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}")
     return never(Facts(receives[short]), describe, explained, why, examined=len(receives))
 
 

@@ -45,13 +45,15 @@ from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
 SUMMARIES = {
-    WENT_BACK: "{event} knows {here} of {name}, but {earlier} before it knew {known}.",
-    STOOD_STILL: "{event} counts {here} of {name}, as many as {earlier} before it. Each event must add one.",
-    MISSING_MERGE: "{event} knows {here} of {name}, but the message that it received knew {brought}.",
-    FROM_THE_FUTURE: "{event} claims to know {here} of {name}, but neither {process} nor a message can know more than "
-    "{wanted}.",
+    WENT_BACK: "{event} counts {here} of {name}, but the previous event, {earlier}, counted {known}.",
+    STOOD_STILL: "{event} counts {here} of {name}, the same as the previous event, {earlier}. Each event must add one.",
+    MISSING_MERGE: "{event} counts {here} of {name}, but the message that it received counted {brought}.",
+    FROM_THE_FUTURE: (
+        "{event} counts {here} of {name}, but the previous state of {process} and its messages account for at most "
+        "{wanted}."
+    ),
     OWN_JUMPED: "{event} counts {here} of {name}, but there can have been only {wanted}.",
-    RESTARTED: "{event} knows {here} of {name}, but {earlier} knew {known}. A restart must not reset the clock.",
+    RESTARTED: "{event} counts {here} of {name}, but {earlier} counted {known}. A restart must not reset the clock.",
 }
 """The summary for each error code. ``{here}`` becomes, for example, ``5 events``."""
 MAX_SHOWN = 12
@@ -260,7 +262,7 @@ class VectorClocks(CountingClocks):
         words = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
         if code == FROM_THE_FUTURE and own:
             here, wanted = brought, known
-            words = "{event} received a message that knows {here} of {name}, but there had been only {wanted}."
+            words = "{event} received a message that counts {here} of {name}, but there had been only {wanted}."
         sentence = words.format(
             event=self.event(row), here=count(here, "event"), name=name, process=process, known=known, brought=brought,
             wanted=wanted, earlier=self.event(earlier),
@@ -337,7 +339,7 @@ class Contradicted(Facts):
     applies=VectorClocks.recorded,
 )  # fmt: skip
 def vector(clocks: VectorClocks) -> Finding:
-    """Recorded vector timestamps are the ones that program order and messages give."""
+    """Recorded vector timestamps match those that follow from program order and messages."""
     late = len(clocks.begun_before)
     facts = {"events with unknown sends": clocks.unsent, "processes that had begun before": late}
     others = [check_contradictions(clocks)]
@@ -371,7 +373,7 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
         undecided=undecided,
         why=Statement(
             Why.EVENTS_MISSING,
-            f"what it knows of others is right only if events were not recorded{'' if clocks.whole else DECLARE}",
+            f"its counts of other processes are correct only if events are missing{'' if clocks.whole else DECLARE}",
         ),
         facts={"contradictions that follow from these": following} if following else {},
     )
@@ -387,11 +389,11 @@ def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
     if lacks:
         code, c, facts = MISSING_MERGE, lacks[0], {"recorded": mine[lacks[0]], "expected": theirs[lacks[0]]}
         sentence = (
-            f"{here} knows {count(mine[known], 'event')} of {name[known]}, so it knows {there}. But {there} knew "
-            f"{count(theirs[c], 'event')} of {name[c]}, and {here} knows only {mine[c]}."
+            f"{here} counts {count(mine[known], 'event')} of {name[known]}, so it follows {there}. But {there} counts "
+            f"{count(theirs[c], 'event')} of {name[c]}, and {here} counts only {mine[c]}."
         )
     else:
         code, c, facts = FROM_THE_FUTURE, int(trace.process[row]), {"recorded": theirs[trace.process[row]]}
-        sentence = f"{here} and {there} know of each other: neither can have been first."
+        sentence = f"The clocks of {here} and {there} each include the other event, so neither can have happened first."
     account = Account(sentence, [other], {"component": name[c], **facts})
     return clocks.report(code, account, row, len(group) - 1)

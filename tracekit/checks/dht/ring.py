@@ -138,7 +138,7 @@ class Ring(Timeline):
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports missing fields, and positions that are not numbers."""
         mentioned = any(self.present(column).any() for column in POSITIONS)
-        why = Statement(Why.FIELD_MISSING, "some positions on the ring are no numbers, so their order is not known")
+        why = Statement(Why.FIELD_MISSING, "some ring positions are not numbers, so their order is not known")
         return missing_fields(self.execution, *needs) or ((why,) if mentioned and not self._ranks else ())
 
     @cached_property
@@ -383,7 +383,7 @@ class Ring(Timeline):
         return (
             Statement(
                 Assumed.COVERAGE,
-                "ends: a host whose log goes on after the last recorded change made no later one (assumed)",
+                "a host whose log continues after the last recorded change made no later change (assumed)",
             ),
         )
 
@@ -403,6 +403,6 @@ class Ring(Timeline):
         """Why the ring may still have been changing at the end; None if the run is declared settled."""
         if not self.trace.run.quiescent:
             return Statement(
-                Why.NOT_SETTLED, "the run is not marked quiescent: it may have ended before the ring was settled"
+                Why.NOT_SETTLED, "the run is not marked quiescent, so it may have ended before the ring stabilized"
             )
         return self.unhealed

@@ -67,23 +67,23 @@ def lookup(ring: Ring) -> Finding:
         position, owner = ring.value("dht.position", at), ring.value("dht.owner", at)
         other = int(nodes.at[skipped[i]] if skipped[i] >= 0 else gone.at[absent[i]])
         node = f"{ring.value('dht.node', other)} of {ring.name(other)}"
-        why = f"although node {node} is nearer, and was on the ring all the time"
+        why = f"although node {node} is closer and was on the ring the whole time"
         if skipped[i] < 0:
-            why = "which was not on the ring at any time of the lookup"
+            why = "which was not on the ring at any time during the lookup"
         begins = [began] if ring.named("dht.lookup")[began] else []
         return ring.violation(
             "nearer-node-skipped" if skipped[i] >= 0 else "absent-node-found",
             f"{ring.name(at)} found node {owner} for position {position}, {why}. A position belongs to the first node "
-            "from there on.",
+            "at or after it.",
             [(event, ring.text(event)) for event in (other, *begins, at)],
             facts={"position": position, "found": owner},
         )  # fmt: skip
 
     wrong = judged & ((skipped >= 0) | (absent >= 0))
     answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
-    sentence = "dht.state of the node that was found is not recorded, or a nearer one may still have been on the ring"
+    sentence = "dht.state of the node that was found is not recorded, or a closer one may still have been on the ring"
     if (wrong & ~calls.bounded).any():
-        sentence = f"a lookup may have begun before its log (record dht.lookup or dht.init), or {sentence}"
+        sentence = f"a lookup may have started before its log begins (record dht.lookup or dht.init), or {sentence}"
     why = Statement(Why.EVENTS_MISSING, sentence)
     order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
     return every(calls, answers, describe, why, rests_on=(order,) if NO in answers else ())
@@ -108,12 +108,12 @@ def one_ring(ring: Ring) -> Finding:
         at, after, other = int(nodes.at[i]), int(following.at[i]), int(final.at[row[i]])
         node, successor, missed = (ring.value("dht.node", p) for p in (at, other, after))
         gone = final.node[row[i]] not in nodes.node
-        why = "which is not on the ring any more" if gone else f"and skips node {missed} of {ring.name(after)}"
+        why = "which is no longer on the ring" if gone else f"skipping node {missed} of {ring.name(after)}"
         end = int(ring.last[final.process[row[i]]])
         shown = [end if ring.kind(Kind.CRASH)[end] else other] if final.member[row[i]] == OUT else []
         return ring.violation(
             "successor-gone" if gone else "node-skipped",
-            f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. On a settled ring, every "
+            f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. On a stable ring, every "
             f"node's successor is the next node{f', here {missed}' * gone}.",
             [(p, ring.text(p)) for p in (*shown, after, at)],
             facts={"node": node, "successor": successor, "next": missed},
@@ -149,14 +149,14 @@ def replication(ring: Ring) -> Finding:
         dropped = ring.copies[(ring.copies.key == puts.key[i]) & ~ring.copies.held].at.tolist()[-1:]
         return ring.violation(
             "too-few-copies",
-            f"{key} ended with {count(len(names), 'copy')}{f' (on {listed(names)})' * bool(names)}, although "
+            f"{key} ended with {count(len(names), 'replica')}{f' (on {listed(names)})' * bool(names)}, although "
             f"{len(ring.hosts)} hosts were on the ring. It must be on {needed[i]} of them.",
             [(event, ring.text(event)) for event in (at, *mine.at, *dropped)],
             facts={"key": key, "copies": names, "needed": needed[i]},
         )  # fmt: skip
 
     why = ring.unsettled or Statement(
-        Why.EVENTS_MISSING, "it may have copies that are not recorded, or dht.replicas is not recorded"
+        Why.EVENTS_MISSING, "it may have unrecorded replicas, or dht.replicas is not recorded"
     )
     return every(puts, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
@@ -185,9 +185,9 @@ def durability(ring: Ring) -> Finding:
         name, who = ring.value("dht.key", gone.at[i]), [ring.name(event) for event in at[at_once]]
         return ring.violation(
             "acknowledged-key-lost",
-            f"{name} is lost: {ring.name(gone.at[i])} acknowledged it, and no host holds it any more, although "
-            f"{f'only {listed(who)}' if who else 'no host'} failed since its last copy was made. A key must survive as "
-            "long as fewer hosts fail than it has copies.",
+            f"{name} is lost. {ring.name(gone.at[i])} acknowledged it, but no host holds it anymore, although "
+            f"{f'only {listed(who)}' if who else 'no host'} failed since it was last replicated. A key must survive "
+            "as long as fewer hosts fail than it has replicas.",
             [(int(event), ring.text(event)) for event in (gone.at[i], last_copy[i], *at[key == i], end[i])],
             facts={"key": name, "failed": who, "could have kept it": ring.names[ring.inside.process[keeper[i]]]},
         )  # fmt: skip
@@ -264,8 +264,8 @@ def movement(ring: Ring) -> Finding:
         return ring.violation(
             "moved-to-wrong-host",
             f"{ring.name(began)} moved {key} to {ring.name(at)}, where it does not belong: {listed(hosts)} "
-            f"{'has a node' if len(hosts) == 1 else 'have nodes'} nearer to its position {position}. When a node comes "
-            "or goes, only keys of its own arcs may move.",
+            f"{'has a node' if len(hosts) == 1 else 'have nodes'} closer to its position {position}. When a node "
+            "joins or leaves, only the keys in its own ranges may move.",
             [(event, ring.text(event)) for event in (began, at)],
             facts={"key": key, "position": position, "nearer": hosts},
         )  # fmt: skip
@@ -274,12 +274,10 @@ def movement(ring: Ring) -> Finding:
         moved,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "nearer nodes may still have been on the ring, or dht.replicas is not recorded"),
+        Statement(Why.EVENTS_MISSING, "closer nodes may still have been on the ring, or dht.replicas is not recorded"),
         examined=len(ring.moved),
         **_measure_share(ring, replicas),
-        rests_on=(
-            Statement(Assumed.CONVENTION, "placement: copies belong to the first hosts that follow a key (assumed)"),
-        )
+        rests_on=(Statement(Assumed.CONVENTION, "placement: replicas belong on the first hosts after a key (assumed)"),)
         if NO in answers
         else (),
     )
@@ -303,9 +301,9 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     share = float((1 / np.maximum(keys[len(puts) :], 1)).sum()) / changes
     expected = min(replicas / nodes, 1.0)
     most = min(expected + sqrt(log(1 / TAIL_PROBABILITY) / (2 * changes)), 1.0)
-    words = f"each node that came or went moved {share:.0%} of the keys on average; expected: {expected:.0%}"
+    words = f"each join or leave moved {share:.0%} of the keys on average ({expected:.0%} expected)"
     measured = f"A node that joined or left moved {share:.0%} of the keys on average"
-    uneven = Statement(Assumed.CONVENTION, f"{measured}; even hashing moves at most {most:.0%}.")
+    uneven = Statement(Assumed.CONVENTION, f"{measured}, but uniform hashing moves at most {most:.0%}.")
     return {
         "facts": {"changes": changes, "share moved": share, "share expected": expected, "share at most": most},
         "remark": words,

@@ -39,7 +39,7 @@ def failover(raft: Raft) -> Finding:
     longest = sorted(changes, key=lambda change: -change["duration, ns"])[:MAX_LISTED]
     phrases = [
         (f"re-election of {c['to']}" if c["from"] == c["to"] else f"failover from {c['from']} to {c['to']}")
-        + f" (term {c['term']}): {duration(c['duration, ns'])} after {c['from']}'s last sign of life"
+        + f" (term {c['term']}) took {duration(c['duration, ns'])} from {c['from']}'s last event"
         for c in sorted(longest, key=lambda change: change["term"])
     ]
     if len(changes) > MAX_LISTED:
@@ -48,7 +48,8 @@ def failover(raft: Raft) -> Finding:
         lengths = [duration(ns) for ns in sorted(stalls, reverse=True)[:MAX_LISTED]]
         if len(stalls) > MAX_LISTED:
             lengths.append(count(len(stalls) - MAX_LISTED, "shorter period"))
-        phrases.append(f"unavailable for {duration(sum(stalls))}: no operation succeeded for {listed(lengths)}")
+        periods = f" ({listed(lengths)})" if len(lengths) > 1 else ""
+        phrases.append(f"no operation succeeded for {duration(sum(stalls))}{periods}")
     return Finding(0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases))
 
 

@@ -112,11 +112,12 @@ class Locks(Timeline):
         at = vague.min()
         if self.unnamed[at]:
             return Statement(
-                Why.FIELD_MISSING, f"some events name their lock (lock.name) and others do not, as {self.event(at)}"
+                Why.FIELD_MISSING,
+                f"some events name their lock (lock.name) and others do not, such as {self.event(at)}",
             )
         return Statement(
             Why.FIELD_MISSING,
-            f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to somebody else",
+            f"lock.holder is not recorded at {self.event(at)}, where a lock is granted to another process",
         )
 
     def events(self, names: Mapping[str, int]) -> Events:
@@ -176,7 +177,7 @@ class Locks(Timeline):
     def begins(self, at: int) -> str:
         """Describes the first event of a holding."""
         got = self.trace.kind[self.rows[at]] == Kind.OK
-        return f"is answered that it has {self.lock_name(at)}" if got else self.text(at)
+        return f"is told that it holds {self.lock_name(at)}" if got else self.text(at)
 
     def lock_name(self, at: int, unnamed: str = "the lock") -> str:
         """The lock of an event, for use in a sentence: ``l1``, or `unnamed` if locks have no names."""

@@ -226,7 +226,7 @@ class Holdings:
         for at in self.all.at[self.mode == UNCLEAR][:1]:
             return Statement(
                 Why.FIELD_MISSING,
-                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}: record one of these words",
+                f"lock.mode is neither shared nor exclusive at {self.locks.event(at)}; record one of these two values",
             )
         return self.locks.doubt(self.events.at[self.vague])
 
@@ -235,7 +235,7 @@ class Holdings:
         """The assumptions behind a verdict about these holdings."""
         if not self.given_back:
             return self.order, Statement(
-                Assumed.CONVENTION, "locks: held from the answer to acquire until the request to release"
+                Assumed.CONVENTION, "locks: held from the acquire response until the release request"
             )
         if (self.all.lock < 0).all():
             return self.order, Statement(Assumed.MODEL, "one lock (assumed: lock.name is not recorded)")

@@ -43,15 +43,15 @@ class Overlaps(Facts):
 
 UNORDERED, UNSURE, BEGINS_LATE = 0, 7, 8
 WHY = (
-    Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it and {event}"),
+    Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to {event}"),
     Statement(
         Why.AMBIGUOUS,
-        "{first} or {second} was granted the lock twice, and the second grant may replace the first, "
-        "or count beside it",
+        "{first} or {second} was granted the lock twice, and the second grant may either replace the first or add to "
+        "it",
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{first} may have given it back before {event}, since {name} is not recorded by all who would record it",
+        "{first} may have released it before {event}, because not every process records {name}",
     ),
     Statement(
         Why.AMBIGUOUS,
@@ -59,23 +59,25 @@ WHY = (
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{first} records nothing after its grant: it may have crashed before {event} (--complete: no event is missing)",
+        "{first} records nothing after its grant, so it may have crashed before {event} (--complete declares that no "
+        "event is missing)",
     ),
     Statement(
         Why.FIELD_MISSING,
-        "lock.mode is neither shared nor exclusive for {first} or {second}: record one of these words at each grant",
+        "lock.mode is neither shared nor exclusive for {first} or {second}; record one of these two values at each "
+        "grant",
     ),
     Statement(
         Why.AMBIGUOUS,
-        "{first} or {second} may have turned an exclusive lock into a shared one: "
-        "record a release with lock.mode there",
+        "{first} or {second} may have downgraded an exclusive lock to a shared one; record a release with lock.mode "
+        "at that point",
     ),
     Statement(
         Why.AMBIGUOUS, "the order of its events is not certain, their modes differ, or its token was used before"
     ),
     Statement(
         Why.EVENTS_MISSING,
-        "{second} already has the lock at {event}, and its log does not show since when: add its earlier lines",
+        "{second} already holds the lock at {event}, and its log does not show since when; add its earlier lines",
     ),
 )
 

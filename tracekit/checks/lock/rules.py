@@ -25,7 +25,7 @@ from tracekit.rules.rule import Finding, every, one, rule, together
 from tracekit.trace.schema import Kind
 
 lock_rule = partial(rule, Locks)
-UNORDERED_GRANT = Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it and the grant before it")
+UNORDERED_GRANT = Statement(Why.ORDER_UNKNOWN, "neither messages nor a clock order it relative to the previous grant")
 UNORDERED_EXPIRY = Statement(Why.OTHER_PART, "messages in other parts of the run may show that its lease had expired")
 
 
@@ -37,7 +37,7 @@ def occurs(*names: str) -> Callable[[Execution], bool]:
 def skew_note(facts: Mapping[str, int]) -> str:
     """The sentence to add to a violation that assumes a shared clock; empty if it does not."""
     skew = facts.get("excused_by_skew_ns")
-    return f" If the clocks differ by {duration(skew)} or more, this may be no violation." if skew else ""
+    return f" If the clocks differ by {duration(skew)} or more, this may not be a violation." if skew else ""
 
 
 # Who holds a lock (Dijkstra 1965; Lamport 1978)
@@ -53,7 +53,7 @@ def mutual_exclusion(locks: Locks) -> Finding:
         pair = [cases.holding[case], cases.other[case]]
         (first, second), (one, two), tokens = holdings.all.at[pair], holdings.holders(*pair), holdings.all.token[pair]
         lock, ends, lasts = locks.lock_name(first), holdings.ended(pair[0]), holdings.lasts(pair[0], second)
-        how = f": {one}'s lease had {duration(lasts)} left" if lasts else ", and nothing had ended that"
+        how = f": {one}'s lease had {duration(lasts)} left" if lasts else ", with no release or expiry in between"
         if len(ends):
             released = locks.named("lock.release")[ends[0]]
             how = f" ({one} {'released it only at' if released else 'held it until'} {locks.event(ends[0])})"
@@ -91,7 +91,7 @@ def owner_release(locks: Locks) -> Finding:
         begins = [(p, locks.begins(p)) for p in holdings.all.at[[whose]]] if whose >= 0 else []
         releases = [(at, locks.text(at))]
         if asked != at:
-            releases = [(asked, f"asks to release {lock}"), (at, f"is answered that it released {lock}")]
+            releases = [(asked, f"asks to release {lock}"), (at, f"is told that it released {lock}")]
         return lock_violation(
             locks, "released-by-other",
             f"{by} released {lock} while {locks.names[holder]} held it. Only its holder may release a lock.",
@@ -100,7 +100,8 @@ def owner_release(locks: Locks) -> Finding:
         )  # fmt: skip
 
     return every(
-        given, answers, describe, Statement(Why.AMBIGUOUS, "it is not known whether somebody else held the lock then"),
+        given, answers, describe, Statement(Why.AMBIGUOUS,
+        "it is not known whether another process held the lock then"),
         certain=((given.token >= 0) | (given.holder != given.who)) & ~holdings.vague_ones[victim],
         doubt=holdings.doubt, rests_on=holdings.rests_on,
     )  # fmt: skip
@@ -156,7 +157,7 @@ def lease(locks: Locks) -> Finding:
             locks,
             "extended-after-expiry",
             f"{locks.name(at)} extended {holder}'s lease on {lock} (token {token}) after it had expired. "
-            "A lease that is over cannot be extended.",
+            "An expired lease cannot be extended.",
             [(position, locks.text(position)) for position in (extensions.expired[case], at)],
             facts={"lock": lock, "holder": holder, "token": token},
         )
@@ -183,7 +184,7 @@ def lease(locks: Locks) -> Finding:
               certain=certain(holdings, cases)),
         by_unit={"leases": len(holdings), "extensions": len(extensions)}, doubt=holdings.doubt,
         rests_on=(*holdings.rests_on, *_rates(holdings)), facts={"possible overlaps": number},
-        remark=f"{count(number, 'lease')} may overlap within what the clocks leave open" if number else "",
+        remark=f"{count(number, 'lease')} may overlap, given the clock uncertainty" if number else "",
         method=f"holders' own times, {holdings.time.text}",
     )  # fmt: skip
 
@@ -193,8 +194,8 @@ def _rates(holdings: Holdings) -> tuple[Statement, ...]:
     drift = holdings.locks.trace.run.bounds.get("drift_ppm", 0)
     if holdings.time.clock != "true_time_ns":
         return ()
-    wrong = f"clocks run wrong by at most {drift / 10_000:g} % (declared)"
-    return (Statement(Assumed.REAL_TIME, f"leases: {wrong if drift else 'clocks run at the right rate (assumed)'}"),)
+    wrong = f"clocks drift by at most {drift / 10_000:g}% (declared)"
+    return (Statement(Assumed.REAL_TIME, f"leases: {wrong if drift else 'clocks do not drift (assumed)'}"),)
 
 
 # Numbers that only grow
@@ -254,7 +255,7 @@ def timestamp_order(locks: Locks) -> Finding:
             locks,
             "granted-out-of-order",
             f"{one} was granted {lock} with timestamp {pair.number[0]} before {two} with timestamp {pair.number[1]}. "
-            f"Earlier timestamps come first.{skew_note(skew)}",
+            f"Requests must be granted in timestamp order.{skew_note(skew)}",
             [(pair.at[1], f"{locks.text(pair.at[1])} (later)"), (pair.at[0], locks.text(pair.at[0]))],
             facts={"lock": lock, "holders": [one, two], "timestamps": pair.number, **skew},
         )
@@ -298,10 +299,10 @@ def fencing(locks: Locks) -> Finding:
             rivals=pair.at if low == high else (),
         )  # fmt: skip
 
-    twice = "{one} and {two} were both granted {lock} with token {low}. Every grant needs a token of its own."
+    twice = "{one} and {two} were both granted {lock} with token {low}. Every grant needs a unique token."
     smaller = "{subject} was granted with token {low} after token {high}. Every grant needs a larger token."
     older = (
-        "{who} accepted a write with token {low} for {lock} after one with token {high}. It must refuse older tokens."
+        "{who} accepted a write with token {low} for {lock} after one with token {high}. It must reject older tokens."
     )
     return together(
         locks,

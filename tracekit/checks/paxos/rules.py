@@ -31,14 +31,14 @@ CASES_PER_BLOCK = 50_000
 # 2.1 The problem
 
 
-@paxos_rule("paxos.validity", "value", method="values by instance, against those put forward")
+@paxos_rule("paxos.validity", "value", method="values by instance, against those submitted")
 def validity(paxos: Paxos) -> Finding:
     """Every value that is proposed, accepted or learned was submitted for its instance."""
     submitted, used = paxos.submitted, paxos.values_used
     reasons = paxos.incomplete("paxos.submit", "paxos.accept", "paxos.accepted", "paxos.learn")
     if len(used) and not len(submitted) and not len(paxos.of_run.submitted):
         return Finding(
-            0, reasons=reasons or (Statement(Why.EVENTS_MISSING, "no value put forward is recorded (paxos.submit)"),)
+            0, reasons=reasons or (Statement(Why.EVENTS_MISSING, "no submitted value is recorded (paxos.submit)"),)
         )
     known = used.among(submitted, "instance", "value") | used.among(submitted[submitted.instance == ALL], "value")
     answers = answer(known)
@@ -50,11 +50,9 @@ def validity(paxos: Paxos) -> Finding:
         at, name = value.at[0], paxos.value_name(value.value[0])
         learners = paxos.learned[paxos.learned.among(value, "instance", "value")].by("at").at[:1]
         if at in learners:
-            what = (
-                f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, a value that nobody had put forward."
-            )
+            what = f"learned that {abbreviate(name)} is chosen{paxos.where(value)}, a value that nobody had submitted."
         else:
-            what = f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had put forward."
+            what = f"used the value {abbreviate(name)}{paxos.where(value)}, which nobody had submitted."
             what += "".join(f" {paxos.name(one)} learned that it is chosen ({paxos.event(one)})." for one in learners)
         return paxos.violation(
             "value-never-put-forward",
@@ -63,7 +61,9 @@ def validity(paxos: Paxos) -> Finding:
             facts={**paxos.about(value), "value": name, "learned": len(learners) > 0},
         )
 
-    why = Statement(Why.EVENTS_MISSING, "not every process that may propose records what is put forward (paxos.submit)")
+    why = Statement(
+        Why.EVENTS_MISSING, "not every process that may propose records the submitted values (paxos.submit)"
+    )
     return every(used, answers, describe, why, reasons=reasons)
 
 
@@ -171,7 +171,7 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         reasons += (
             Statement(
                 Why.EVENTS_MISSING,
-                f"no promise of {unbound} is recorded, so it is not known whether what it accepted broke one",
+                f"no promise of {unbound} is recorded, so it is not known whether it broke one",
             ),
         )
     highest = _highest_promise(promises, acts, acts.after)
@@ -188,7 +188,7 @@ def promise_monotonic(paxos: Paxos) -> Finding:
         restarts = source + 1 + np.flatnonzero(paxos.kind(Kind.RESTART)[source + 1 : at + 1])[:1]
         forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
         accepts = bool(act.accepts[0])
-        what = f"accepted the proposal of ballot {ballot}" if accepts else f"promised only ballot {ballot}"
+        what = f"accepted the proposal of ballot {ballot}" if accepts else f"promised the lower ballot {ballot}"
         events = [(source, f"promises ballot {kept}{paxos.where(act)}")]
         events += [(r, paxos.text(r)) for r in restarts if r != at]
         return paxos.violation(
@@ -248,7 +248,7 @@ def _highest_promise(promises: PaxosSteps, acts: _Act, until: Int64) -> Int64:
     return np.where(acts.instance == ALL, highest(anywhere), np.maximum(highest(both), for_all))
 
 
-@paxos_rule("paxos.value-choice", "proposal", method="what acceptors had accepted below each proposal's ballot")
+@paxos_rule("paxos.value-choice", "proposal", method="each proposal against the values accepted in lower ballots")
 def value_choice(paxos: Paxos) -> Finding:
     """For every proposal there is a majority of acceptors whose highest lower-numbered acceptance has its value."""
     group, votes = paxos.acceptors, paxos.acceptances
@@ -262,7 +262,7 @@ def value_choice(paxos: Paxos) -> Finding:
         return Finding(
             0,
             reasons=reasons
-            or (Statement(Why.EVENTS_MISSING, "no acceptance is recorded, so nothing can be said to bind a proposal"),),
+            or (Statement(Why.EVENTS_MISSING, "no acceptance is recorded, so no proposal is known to be constrained"),),
         )
     disputed = np.flatnonzero(paxos.disputed[proposals.instance])  # Nothing can be wrong where all agree.
     votes = votes[paxos.disputed[votes.instance]].first("instance", "ballot", "process", "value")
@@ -295,9 +295,9 @@ def value_choice(paxos: Paxos) -> Finding:
             facts={**paxos.about(proposal), "ballot": ballot, "value": name, "accepted": accepted},
         )
 
-    why = Statement(Why.EVENTS_MISSING, "of too many acceptors it is not recorded what they had accepted")
+    why = Statement(Why.EVENTS_MISSING, "the accepted values of too many acceptors are not recorded")
     if not group.declared:
-        why = Statement(Why.UNDECLARED, "how many acceptors there are is not recorded (paxos.acceptors, or n)")
+        why = Statement(Why.UNDECLARED, "the number of acceptors is not recorded (paxos.acceptors, or n)")
     certain = np.full(len(proposals), True)
     return every(proposals, answers, describe, why, certain=certain, reasons=reasons, rests_on=group.rests_on)
 
@@ -318,7 +318,7 @@ def quorums(paxos: Paxos) -> Finding:
             return _describe_request(paxos, requests[[case]])
         return _describe_learned(paxos, cases[[case]])
 
-    why = Statement(Why.EVENTS_MISSING, "who had promised, or accepted, by then is not recorded")
+    why = Statement(Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded")
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
     return every(cases, answers, describe, why, reasons=reasons, rests_on=group.rests_on)
 
@@ -418,7 +418,7 @@ def _describe_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     promised = [paxos.names[process] for process in mine.process]
     return paxos.violation(
         "proposed-without-quorum",
-        f"{name} sent an accept request of ballot {ballot}{paxos.where(request)} when {_only(promised)} had "
+        f"{name} sent an accept request for ballot {ballot}{paxos.where(request)} when {_only(promised)} had "
         f"promised it; it needs {group.majority} of {group.count}.",
         [*((at, f"promises ballot {ballot}") for at in mine.at), (request.at[0], paxos.text(request.at[0]))],
         facts={**paxos.about(request), "ballot": ballot, "promised": promised, "needed": group.majority},
@@ -486,7 +486,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
             anomaly, pair = "ballot-of-two-proposers", first_difference(ballot, "process")[1]
             names = [paxos.names[process] for process in pair.process]
             summary = (
-                f"{listed(names)} both use ballot {number}{where}. Proposers choose from disjoint sets of numbers."
+                f"{listed(names)} both use ballot {number}{where}. Proposers must use disjoint sets of ballot numbers."
             )
             facts |= {"proposers": names}
         else:
@@ -494,7 +494,7 @@ def unique_ballot(paxos: Paxos) -> Finding:
             restarts = pair.at[0] + np.flatnonzero(paxos.kind(Kind.RESTART)[pair.at[0] : pair.at[1]])[:1]
             forgot = f" It restarted in between ({paxos.event(restarts[0])})." if len(restarts) else ""
             name = paxos.name(pair.at[0])
-            summary = f"{name} began ballot {number}{where} twice. A proposer never uses a number again.{forgot}"
+            summary = f"{name} began ballot {number}{where} twice. A proposer must never reuse a ballot number.{forgot}"
             facts |= {"proposers": [name]}
         events = [(at, paxos.text(at)) for at in (pair.at[0], *restarts, pair.at[1])]
         return paxos.violation(anomaly, summary, paxos.order_witness(events), facts=facts, rivals=pair.at)

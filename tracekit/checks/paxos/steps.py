@@ -91,7 +91,8 @@ class Acceptors:
             return ()
         return (
             Statement(
-                Assumed.MEMBERS, f"acceptors: the {len(self.members)} that promise, accept or are asked to (assumed)"
+                Assumed.MEMBERS,
+                f"acceptors: the {len(self.members)} processes that promise, accept or receive such requests (assumed)",
             ),
         )
 
@@ -314,11 +315,7 @@ class Paxos(Timeline):
         lacking = self.acceptances[self.acceptances.value < 0]
         at = isin(np.arange(len(self.rows)), lacking.at)
         return (
-            (
-                Statement(
-                    Why.FIELD_MISSING, f"which value was accepted is missing at {self._name_events(at)} (paxos.value)"
-                ),
-            )
+            (Statement(Why.FIELD_MISSING, f"the accepted value is missing at {self._name_events(at)} (paxos.value)"),)
             if len(lacking)
             else ()
         )
@@ -365,7 +362,7 @@ class Paxos(Timeline):
                     members, 0, True, Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere")
                 )
             return Acceptors(
-                members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors names nobody")
+                members, 0, True, None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors is empty")
             )
         members, declared = np.flatnonzero(self.in_run(Paxos._acting)), self.trace.run.n
         return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)

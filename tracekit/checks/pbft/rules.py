@@ -45,12 +45,13 @@ def resilience(p: Pbft) -> Finding:
     verb = "is" if len(wrong) == 1 else "are"
     remark = f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; {p.f} tolerated"
     what = "Byzantine" if "crashed for good" not in wrong.values() else f"faulty ({faults})"
-    too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}; PBFT tolerates {p.f}."
+    too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}, but PBFT tolerates {p.f}."
     broken = [Statement(Assumed.FAULTS, too_many)] if len(wrong) > p.f else []
     if p.n < 3 * p.f + 1:
         broken.append(
             Statement(
-                Assumed.FAULTS, f"There are {p.n} replicas; PBFT needs {3 * p.f + 1} to tolerate {count(p.f, 'fault')}."
+                Assumed.FAULTS,
+                f"There are {p.n} replicas, but PBFT needs {3 * p.f + 1} to tolerate {count(p.f, 'fault')}.",
             )
         )
     return Finding(
@@ -121,7 +122,8 @@ def validity(p: Pbft) -> Finding:
         )
 
     why = Statement(
-        Why.EVENTS_MISSING, "no client is recorded to have sent the request, but not all requests may be recorded"
+        Why.EVENTS_MISSING,
+        "no client is recorded as sending the request, but some requests may be missing from the log",
     )
     answers = answer(known, known | _request_would_show(p, executed, claimed))
     return every(executed, answers, describe, why, reasons=p.incomplete("pbft.execute"))
@@ -166,9 +168,7 @@ def equivocation(p: Pbft) -> Finding:
         )
 
     equivocators = [p.names[code] for code in unique(pairs.signer[~honest])]
-    remark = (
-        f"declared Byzantine, and contradicted {'themselves' if equivocators[1:] else 'itself'}: {listed(equivocators)}"
-    )
+    remark = f"{listed(equivocators)} equivocated (declared Byzantine)"
     return never(
         mine,
         describe,
@@ -259,7 +259,7 @@ def _quorum_signed(
 
 
 def _describe_signers(signers: list[str], what: str) -> str:
-    return f"with matching {what}s of {listed(signers)} only" if signers else f"without any matching {what}"
+    return f"with matching {what}s only from {listed(signers)}" if signers else f"without any matching {what}"
 
 
 def _witness(p: Pbft, claim: Messages, votes: Messages, excluded: int = NOT_KNOWN) -> tuple[list[str], Int64]:
@@ -318,8 +318,8 @@ def checkpoint(p: Pbft) -> Finding:
         at, signers = stable.at[i], p.signers(stable.at[i])
         return p.violation(
             "stable-without-quorum",
-            f"{p.name(at)} took checkpoint {stable.sequence[i]} for stable with checkpoint messages of "
-            f"{listed(signers)} only. It must have them from {count(p.quorum, 'different replica')}.",
+            f"{p.name(at)} treated checkpoint {stable.sequence[i]} as stable with checkpoint messages only from "
+            f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
             [(at, p.text(at))],
             facts={"replica": p.name(at), "signers": signers, "needed": p.quorum},
         )
@@ -337,7 +337,7 @@ def checkpoint(p: Pbft) -> Finding:
             stable,
             answers,
             early,
-            Statement(Why.FIELD_MISSING, "who signed its proof is not recorded (pbft.signers)"),
+            Statement(Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"),
             certain=np.full(len(stable), True),
         ),
         reasons=p.partly_recorded(p.named("pbft.checkpoint", "pbft.stable_checkpoint"), "pbft.sequence")

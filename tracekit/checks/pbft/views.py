@@ -16,11 +16,11 @@ from tracekit.rules.rule import Finding, every, never, rule, together
 from tracekit.trace.schema import Kind
 
 UNRECORDED_START = Statement(
-    Why.FIELD_MISSING, "what it begins with is not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
+    Why.FIELD_MISSING, "its initial requests are not recorded (pbft.stable, pbft.prepared_*, pbft.new_*)"
 )
 
 
-@rule(Pbft, "pbft.view-change", "new view", method="what each new view begins with, against what was prepared before")
+@rule(Pbft, "pbft.view-change", "new view", method="each new view against the requests prepared before it")
 def view_change(p: Pbft) -> Finding:
     """A new view keeps, for every number above the stable checkpoint, what was prepared in the highest view."""
     views = _new_views(p)
@@ -32,7 +32,7 @@ def view_change(p: Pbft) -> Finding:
         signers = p.signers(at)
         return p.violation(
             "new-view-without-quorum",
-            f"{_who_began(p, at)} view {p.view[at]} with view changes of {listed(signers)} only. It must have them "
+            f"{_who_began(p, at)} view {p.view[at]} with view changes only from {listed(signers)}. It must have them "
             f"from {count(p.quorum, 'different replica')}.",
             [(at, p.text(at))], facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
         )  # fmt: skip
@@ -92,7 +92,7 @@ def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
     at, request, number = int(entry.at[0]), p.text_of(entry.digest[0]), entry.sequence[0]
     new, _ = p.listed_in(entry.at, "new")
     given = new.digest[new.sequence == number]
-    instead = f"gives the number to {p.text_of(given[0])}" if len(given) else "leaves it out"
+    instead = f"assigns that number to {p.text_of(given[0])}" if len(given) else "leaves it out"
     changes = p.messages("pbft.view_change")
     changes = changes[(changes.view == p.view[at]) & (changes.process == p.signer[at])]
     reports, _ = p.listed_in(changes.at, "prepared")
@@ -100,7 +100,7 @@ def _describe_dropped(p: Pbft, entry: Entries) -> Violation:
     return p.violation(
         "prepared-request-dropped",
         f"{_who_began(p, at)} view {p.view[at]} without {request}, which was prepared for sequence number {number} in "
-        f"view {entry.view[0]}: the new view {instead}. It must keep what was prepared.",
+        f"view {entry.view[0]}. The new view {instead}, but it must keep every prepared request.",
         [
             *((position, f"{p.text(position)}, {request} prepared") for position in reported_at),
             (at, f"{p.text(at)}, without {request}"),

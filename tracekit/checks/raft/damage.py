@@ -30,13 +30,13 @@ def _actual_damage(raft: Raft, at: int, entry: int) -> str:
     if len(lacking):
         leads = lacking.at[0]
         return (
-            f"{raft.name(leads)} led term {lacking.term[0]} without entry {index} ({raft.event(leads)}): "
+            f"{raft.name(leads)} led term {lacking.term[0]} without entry {index} ({raft.event(leads)}), so "
             "a committed entry was lost."
         )
     cuts = logs.changes.at[(logs.changes.replaced > 0) & (logs.changes.replaced <= index)]
     lost = (logs.entries(cuts - 1, index) == entry) & (logs.entries(cuts, index) != entry)
     for cut in cuts[lost & (raft.term[cuts] >= raft.term[at])]:
-        return f"{raft.name(cut)} removed entry {index} again ({raft.event(cut)}): a committed entry was lost."
+        return f"{raft.name(cut)} removed entry {index} ({raft.event(cut)}), so a committed entry was lost."
     return ""
 
 
@@ -54,7 +54,7 @@ def _possible_damage(raft: Raft, at: int, entry: int) -> str:
         if raft.voters.quorum(np.array([at]), votes[None, :])[0] == YES:
             name, others = raft.names[rival], listed([raft.names[v] for v in electors])
             return (
-                f"Nothing is lost in this run. But {name}'s log ended in term {last[rival][0]}, so {others} could "
+                f"Nothing was lost in this run. But {name}'s log ended in term {last[rival][0]}, so {others} could "
                 f"still elect {name}, and it would overwrite this committed entry."
             )
-    return "Nothing is lost in this run."
+    return "Nothing was lost in this run."

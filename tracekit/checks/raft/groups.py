@@ -22,7 +22,7 @@ from tracekit.trace.trace import Trace
 
 GROUP, BOOTSTRAP = "raft.group", "raft.bootstrap"
 WIPED = Statement(
-    Assumed.READER, "a server starts again without its state (assumed: on purpose), so its terms begin anew"
+    Assumed.READER, "a server that restarts without its state was reset on purpose, so its terms start over (assumed)"
 )
 OF_ELECTIONS = {GROUP, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.message_term", "raft.message_reject"}
 """The fields that say nothing about logs."""

@@ -354,7 +354,7 @@ class Logs:
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions behind a verdict about committed entries."""
-        sentence = "commit indexes run ahead of the recorded logs: a commit counts from the next log change on"
+        sentence = "commit indexes run ahead of the recorded logs, so a commit counts only from the next log change"
         return (Statement(Assumed.CONVENTION, sentence),) if self.lag else ()
 
     @property

@@ -115,7 +115,7 @@ class Members:
             if logged:
                 return Statement(
                     Why.FIELD_MISSING,
-                    "raft.voters is not recorded, and the logs change who votes (raft.entry_configurations)",
+                    "raft.voters is not recorded, and the logs contain membership changes (raft.entry_configurations)",
                 )
             return (
                 Statement(Why.FIELD_MISSING, "raft.voters is not recorded, and there are learners")

@@ -311,8 +311,8 @@ class ServerStates(Timeline):
         start = self.numbers("raft.log_from")
         reasons = {}
         for name, odd, why in (
-            ("raft.role", self._role_field == NO_ROLE, f", which is none of {', '.join(ROLES)}"),
-            ("raft.log_from", (start < 1) & (start != -1), ": the first entry has index 1"),
+            ("raft.role", self._role_field == NO_ROLE, f", which is not one of {', '.join(ROLES)}"),
+            ("raft.log_from", (start < 1) & (start != -1), ", but the first entry has index 1"),
         ):
             if odd.any():
                 at = int(np.argmax(odd))

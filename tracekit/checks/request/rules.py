@@ -50,15 +50,15 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """How long requests took, and where the time of the slowest went."""
     ended = r.roots[r.finish[r.roots] >= 0]
     if not len(ended):
-        return f"{count(len(r.roots), 'request')}, none with an end", {"requests": len(r.roots)}, ()
+        return f"{count(len(r.roots), 'request')}, none of which finished", {"requests": len(r.roots)}, ()
     took = r.took[ended]
     slowest = int(ended[np.argmax(took)])
     median, high = (int(np.quantile(took, share, method="inverted_cdf")) for share in (0.5, 0.99))
-    usual = f", half of them within {duration(median)}, 99% within {duration(high)}" if len(ended) > 1 else ""
+    usual = f" (median {duration(median)}, 99th percentile {duration(high)})" if len(ended) > 1 else ""
     shown = waterfall(r, slowest)
     assert shown.moment is not None, "a waterfall is a picture"
     most, whole = max(shown.moment["spans"], key=lambda span: span["own"]), shown.moment["took"]
-    where = f" and started work that ended after {duration(whole)}" if whole > r.took[slowest] else ""
+    where = f" and started work that finished after {duration(whole)}" if whole > r.took[slowest] else ""
     where += f", {duration(most['own'])} of it in {most['name']}" if len(shown.moment["spans"]) > 1 else ""
     facts = {"requests": len(r.roots), "median_ns": median, "p99_ns": high, "slowest_ns": int(r.took[slowest]),
              "slowest": r.event(slowest), "slowest_trace": r.text("span.trace", slowest)}  # fmt: skip
@@ -122,7 +122,7 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     remark = listed([f"{ends} by up to {duration(ns)}" for ends, ns in worst_first[:MAX_LISTED]])
     facts = {"early": len(called), "by_ns": by, "first": r.event(called[0])}
     which = f"{count(len(called), 'call')} {'was' if len(called) == 1 else 'were'} received before being sent"
-    return f"{which}, so clocks differ: {remark}", facts, ()
+    return f"{which}, which shows clock skew: {remark}", facts, ()
 
 
 @measure("request.retries")
@@ -138,7 +138,7 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     facts = {"retries": len(again), "fan_out": int(fan_out[widest]), "widest": r.event(widest),
              "first": r.event(again[0]) if len(again) else None}  # fmt: skip
     remark = (
-        f"{count(len(again), 'call')} tried again after a failure: {_summarize(_count_by(r, again, r.name))}"
+        f"{count(len(again), 'call')} retried after a failure: {_summarize(_count_by(r, again, r.name))}"
         if len(again)
         else ""
     )

@@ -57,7 +57,7 @@ def waterfall(r: Requests, root: int) -> Violation:
     ]  # fmt: skip
     took = max(share.end for share in shares.values()) - shares[root].start
     outcome = f"{'failed after' if r.failed[root] else 'took'} {duration(int(r.took[root]))}"
-    outcome += f"; the work that it started ended after {duration(took)}" if len(chain) > 1 else ""
+    outcome += f"; the work that it started finished after {duration(took)}" if len(chain) > 1 else ""
     trace = r.text("span.trace", root)
     searchable = f" Trace id: {trace}" if len(trace) >= MIN_ID_LENGTH else ""
     return Violation(

@@ -35,19 +35,19 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     state, marker, further = c.sender_recorded, c.marker_sent, c.further_sent
     yield forbid(
         s, c, "marker-before-recording",
-        "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. The state comes first.",
+        "{p} sent the marker of snapshot {s} to {q} before it recorded its own state. It must record its state first.",
         "sender_recorded marker_sent", marker < state, absent="sender_recorded",
     )  # fmt: skip
     yield forbid(
         s, c, "marker-not-sent",
-        "{p} recorded its state for snapshot {s} and sent no marker to {q}. It must send one along every channel.",
+        "{p} recorded its state for snapshot {s} but sent no marker to {q}. It must send one along every channel.",
         "sender_recorded further_sent", (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
         absent="marker_sent",
     )  # fmt: skip
     yield forbid(
         s, c, "message-before-marker",
-        "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must go "
-        "first: {q} takes what comes before it for older than the snapshot.",
+        "{p} recorded its state for snapshot {s} and sent another message to {q} before the marker. The marker must "
+        "go first, because {q} treats earlier messages as sent before the snapshot.",
         "sender_recorded marker_sent further_sent", (state < marker) & (marker < UNRECORDED) & (further < marker),
     )  # fmt: skip
 
@@ -58,8 +58,8 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     state, marker, further = c.receiver_recorded, c.marker_received, c.went_on
     yield forbid(
         s, c, "recorded-late",
-        "{q} received a marker of snapshot {s} and went on with other messages before it recorded its state. A process "
-        "records its state on the first marker.",
+        "{q} received a marker of snapshot {s} and handled other messages before it recorded its state. A process "
+        "must record its state on the first marker.",
         "marker_received receiver_recorded went_on", (marker < further) & (further < state),
         absent="receiver_recorded", subject="receiver",
     )  # fmt: skip
@@ -67,7 +67,7 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         s,
         c,
         "never-recorded",
-        "{q} received a marker of snapshot {s} and never recorded its state. A process does so on the first marker.",
+        "{q} received a marker of snapshot {s} but never recorded its state. A process must do so on the first marker.",
         "marker_received",
         (marker < state) & (state == further) & s.ended,
         absent="receiver_recorded",
@@ -83,7 +83,7 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         later,
         "marker-lost",
         "{q} received a message from {p}, but not the marker of snapshot {s} that {p} had sent before it. The "
-        "algorithm needs channels that lose nothing.",
+        "algorithm needs reliable channels.",
         "marker_sent went_on",
         (c.marker_received == UNRECORDED) & (later.went_on < UNRECORDED),
         absent="marker_received",
@@ -92,19 +92,19 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
     yield forbid(
         s, c, "message-lost",
         "{q} received the marker of snapshot {s} from {p}, but not {messages}, which {p} had sent before it. The "
-        "algorithm needs channels that lose nothing.",
+        "algorithm needs reliable channels.",
         "sent marker_sent marker_received", s.unreceived_before(c, c.marker_sent), by_loss=True,
     )  # fmt: skip
     yield forbid(
         s, c, "marker-overtook-message",
         "{q} received the marker of snapshot {s} before {messages}, which {p} had sent earlier. The algorithm needs "
-        "channels that keep the order.",
+        "FIFO channels.",
         "sent marker_sent received marker_received", s.traffic.late(c, c.marker_sent, c.marker_received),
     )  # fmt: skip
     yield forbid(
         s, c, "message-overtook-marker",
         "{q} received {messages} before the marker of snapshot {s}, which {p} had sent earlier. The algorithm needs "
-        "channels that keep the order.",
+        "FIFO channels.",
         "marker_sent sent marker_received received", s.traffic.early(c, c.marker_sent, c.marker_received),
     )  # fmt: skip
 
@@ -115,21 +115,22 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     state, marker = c.channel_recorded, c.marker_received
     yield forbid(
         s, c, "channel-not-recorded",
-        "{q} received the marker of snapshot {s} from {p} and never recorded the state of that channel.",
+        "{q} received the marker of snapshot {s} from {p} but never recorded the state of that channel.",
         "marker_received", (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
         absent="channel_recorded",
     )  # fmt: skip
     yield forbid(
         s, c, "channel-closed-early",
-        "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. What arrives until then belongs "
-        "to the channel's state.", "marker_received channel_recorded", state < marker, absent="marker_received",
+        "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. Every message that arrives "
+        "before the marker belongs to the channel's state.",
+        "marker_received channel_recorded", state < marker, absent="marker_received",
     )  # fmt: skip
     c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])
     c = with_listed_messages(s, c)
     yield forbid(
         s, c, "first-channel-not-empty",
-        "{q} recorded {messages} in the channel from {p} for snapshot {s}. This channel is empty, because {q} "
+        "{q} recorded {messages} in the channel from {p} for snapshot {s}. This channel must be empty, because {q} "
         "recorded its own state on the marker from {p}.",
         "marker_received receiver_recorded channel_recorded",
         (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0), names=s.names_in(c),
@@ -137,6 +138,6 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     c = c[c.marker_received > c.receiver_recorded]
     yield from compare_channel_states(
         s, c, s.received_between(c, c.receiver_recorded, c.marker_received),
-        "The channel's state is what arrives after {q}'s own recording and before the marker.",
-        "{q} recorded the messages of the channel from {p} for snapshot {s} in another order than they arrived.",
+        "The channel's state consists of the messages that arrive after {q} records its state and before the marker.",
+        "{q} recorded the messages of the channel from {p} for snapshot {s} in a different order than they arrived.",
     )  # fmt: skip

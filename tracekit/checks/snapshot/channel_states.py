@@ -37,8 +37,8 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
     ):
         yield forbid(
             s, c, anomaly,
-            "{q} recorded {recorded} in the channel from {p} for snapshot {s}, but {arrived} arrived after its own "
-            "recording and before the marker.", "receiver_recorded marker_received channel_recorded", broken,
+            "{q} recorded {recorded} in the channel from {p} for snapshot {s}, but {arrived} arrived between the "
+            "recording of its state and the marker.", "receiver_recorded marker_received channel_recorded", broken,
             doubt=doubt, why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
             certain=False, numbers={"recorded": recorded, "arrived": arrived},
         )  # fmt: skip
@@ -84,8 +84,8 @@ def compare_channel_states(
         s,
         c,
         "phantom-message-in-channel",
-        f"{{q}} recorded {{messages}} in the channel from {{p}} for snapshot {{s}}, but {{they_were}} not there. "
-        f"{which}",
+        f"{{q}} recorded {{messages}} in the channel from {{p}} for snapshot {{s}}, but {{they_were}} not in that "
+        f"channel. {which}",
         shown,
         some(added),
         certain=False,

@@ -25,10 +25,13 @@ from tracekit.trace.schema import Kind
 MAX_CERTIFICATE_EVENTS = 3_000
 """The most events in a certificate."""
 ONCE = {
-    "sender_recorded": ("recorded-twice", "{p} recorded its state {times} times for snapshot {s}. Once is right."),
-    "marker_sent": ("two-markers", "{p} sent {q} {times} markers of snapshot {s}. One goes along each channel."),
+    "sender_recorded": ("recorded-twice",
+    "{p} recorded its state {times} times for snapshot {s}. It must do so only once."),
+    "marker_sent": ("two-markers",
+    "{p} sent {q} {times} markers of snapshot {s}. Each channel must carry exactly one."),
     "channel_recorded": (
-        "channel-recorded-twice", "{q} recorded the channel from {p} {times} times for snapshot {s}. Once is right.",
+        "channel-recorded-twice",
+        "{q} recorded the channel from {p} {times} times for snapshot {s}. It must do so only once.",
     ),
 }  # fmt: skip
 """What happens only once per snapshot, with the anomaly and the summary for a repeat."""
@@ -76,7 +79,7 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     strangers = bool((np.minimum(s.computation.sender, s.computation.receiver) < 0).any())
 
     def describe(i: int) -> Violation:
-        sentence = f"Snapshot {{s}} adds up to {held[i]:,}. The system always holds {totals[0]:,} in total."
+        sentence = f"Snapshot {{s}} adds up to {held[i]:,}, but the system always holds {totals[0]:,} in total."
         return describe_violation(
             s, "total-not-conserved", cases[[i]], "snapshot", sentence, at[id[at] == cases.snapshot[i]][:4]
         )
@@ -151,9 +154,7 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
         yield Statement(Why.CONTRADICTORY, f"snapshot.total differs: {listed([f'{total:,}' for total in totals[:3]])}")
     held = np.concatenate([whole.sender_recorded, whole.receiver_recorded, whole.channel_recorded])
     if len(totals) and not stated[held].all():
-        yield Statement(
-            Why.FIELD_MISSING, "some recorded states do not say what they hold of the total (snapshot.value)"
-        )
+        yield Statement(Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)")
 
 
 def _crashes(s: Snapshots) -> tuple[Statement, ...]:

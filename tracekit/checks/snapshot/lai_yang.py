@@ -32,9 +32,7 @@ def lai_yang(s: Snapshots) -> Finding:
     """Snapshots with coloured messages follow the algorithm's rules, and record a state the system can have been in."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
-        why = Statement(
-            Why.FIELD_MISSING, "colours are numbers of snapshots, and snapshot.id is not a positive integer"
-        )
+        why = Statement(Why.FIELD_MISSING, "colors are snapshot numbers, but snapshot.id is not a positive integer")
         return Finding(0, reasons=(why,))
     c = s.channels(difference(snapshots, s.marked))
     rules = *once(s, c), *colors(s), *channel_states(s, c)
@@ -44,7 +42,7 @@ def lai_yang(s: Snapshots) -> Finding:
 def _not_recorded(s: Snapshots) -> Iterator[Statement]:
     if (s.colors < 0).any():
         yield Statement(
-            Why.FIELD_MISSING, f"{count(int((s.colors < 0).sum()), 'message')} without a colour (snapshot.color)"
+            Why.FIELD_MISSING, f"{count(int((s.colors < 0).sum()), 'message')} without a color (snapshot.color)"
         )
     states = s.notes["sender_recorded"].at
     presumed = states[(s.end_of_state(states) < states) & ~s.flags("snapshot.before_receive")[states]]
@@ -86,18 +84,19 @@ def colors(s: Snapshots) -> Iterator[Finding]:
 
     yield rule(
         "white-after-recording", color < sender, sender,
-        "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot {s}. From then on it "
-        "sends red messages.", "sender_recorded sent",
+        "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot {s}. After that it must "
+        "send only red messages.", "sender_recorded sent",
     )  # fmt: skip
     yield rule(
         "red-before-recording", color > sender, color,
-        "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. Until then it sends white "
-        "messages.", "sender_recorded sent", absent="sender_recorded",
+        "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. Until then it must send "
+        "only white messages.", "sender_recorded sent", absent="sender_recorded",
     )  # fmt: skip
     yield rule(
         "red-message-taken-white", color > receiver, color,
-        "{q} took the red {messages} from {p} before it recorded its state for snapshot {s}. A process records its "
-        "state before it takes a red message.", "sent receiver_recorded received", absent="receiver_recorded",
+        "{q} processed the red {messages} from {p} before it recorded its state for snapshot {s}. A process must "
+        "record its state before it processes a red message.",
+        "sent receiver_recorded received", absent="receiver_recorded",
     )  # fmt: skip
 
 
@@ -113,5 +112,6 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     late, lost = s.traffic.late(c, sender, receiver), s.unreceived_before(c, sender)
     yield from compare_channel_states(
         s, c, (np.append(late[0], lost[0]), np.append(late[1], lost[1])),
-        "The channel's state is what {p} sent before its recording and {q} had not received at its own.",
+        "The channel's state consists of the messages that {p} sent before recording its state and {q} had not "
+        "received before recording its own.",
     )  # fmt: skip

@@ -371,7 +371,7 @@ class Snapshots(Timeline):
             reasons.append(
                 Statement(
                     Why.CONTRADICTORY,
-                    "messages form a cycle: their ids, or the order within a process, are recorded wrongly",
+                    "messages form a cycle: their ids, or the order within a process, are recorded incorrectly",
                 )
             )
         strays = self.computation.at[self.computation.stray]
@@ -380,7 +380,7 @@ class Snapshots(Timeline):
             reasons.append(
                 Statement(
                     Why.EVENTS_MISSING,
-                    f"{count(len(strays), 'message')} received of which no send is recorded (first: {first})",
+                    f"{count(len(strays), 'message')} received without a recorded send (first: {first})",
                 )
             )
         return tuple(reasons)

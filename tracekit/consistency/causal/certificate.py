@@ -28,7 +28,7 @@ def omission(kind: str, operations: int, sessions: int = 1) -> dict[str, Any] | 
     if operations <= MAX_CERTIFIED and operations * sessions <= MAX_VIEW_OPERATIONS:
         return None
     each = f" for each of {sessions} sessions" if sessions > 1 else ""
-    return {"kind": kind, "omitted": f"{operations} operations{each}: too many to list; the check derives it again"}
+    return {"kind": kind, "omitted": f"{operations} operations{each} are too many to list"}
 
 
 def topological_sort(targets: Iterable[int], before: Callable[[int], Iterable[int]]) -> list[int]:

@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.threads import parallel_map
+from tracekit.base.words import count
 from tracekit.consistency.causal.certificate import Lists, omission, order_of_writes, views
 from tracekit.consistency.causal.linearization import has_one_order
 from tracekit.consistency.causal.order import (
@@ -47,7 +48,7 @@ NODES_PER_STEP = 8
 
 @session_check("consistency.causal", "causal order and overwritten reads (bad patterns of CC)")
 def causal(history: SessionHistory, options: Options) -> SessionFindings:
-    """Nobody sees an effect without its cause: each read fits the operations that came before it causally."""
+    """Each read is consistent with all the operations that causally precede it."""
 
     def nothing_more(order: CausalOrder) -> SessionFindings:
         """CC forbids nothing else: any order of writes that extends causal order explains each single read."""
@@ -58,7 +59,7 @@ def causal(history: SessionHistory, options: Options) -> SessionFindings:
 
 @session_check("consistency.causal-convergence", "causal order and conflicts (bad patterns of CCv)")
 def convergence(history: SessionHistory, options: Options) -> SessionFindings:
-    """Causal consistency, and all clients order conflicting writes alike."""
+    """The history is causally consistent, and all clients order conflicting writes the same way."""
 
     def conflicts(order: CausalOrder) -> SessionFindings:
         def edges() -> Edges:
@@ -67,7 +68,7 @@ def convergence(history: SessionHistory, options: Options) -> SessionFindings:
 
         if order.converges:
             return SessionFindings(certificate=order_of_writes("arbitration", order.chains, edges))
-        why = "no single order of these writes fits that"
+        why = "no single order of these writes allows that"
         return SessionFindings((partial(_describe_cycle, order.chains, edges(), "CyclicCF", why),), 1)
 
     return _try_one_order(history, "arbitration") or _check_causal_order(history, conflicts)
@@ -75,13 +76,13 @@ def convergence(history: SessionHistory, options: Options) -> SessionFindings:
 
 @session_check("consistency.causal-memory", "saturation at each session's last operation (bad patterns of CM)")
 def memory(history: SessionHistory, options: Options) -> SessionFindings:
-    """Causal consistency, and each client's reads fit together: it never has to forget what it saw."""
+    """The history is causally consistent, and one order of the writes explains all of a client's reads."""
 
     def views_of(order: CausalOrder) -> SessionFindings:
         def certificate(lists: dict[int, Lists]) -> dict[str, Any]:
             return views("causal-views", order.chains, lists, order.reader, whole=False)
 
-        words = "{who} cannot have seen these writes in any one order", "what {who} read besides puts"
+        words = "no single order of these writes explains what {who} read", "{who}'s other reads place"
         anomalies = "CyclicHB", "WriteHBInitRead"
         return _check_each_view(order.chains, order.extra, order.reader, options, certificate, anomalies, words)
 
@@ -90,13 +91,13 @@ def memory(history: SessionHistory, options: Options) -> SessionFindings:
 
 @session_check("consistency.pram", "saturation of each session's own view")
 def pram(history: SessionHistory, options: Options) -> SessionFindings:
-    """Every client sees the writes of each other client in the order in which that client made them."""
+    """Every client sees each other client's writes in the order in which they were issued."""
     if history.execution.derive(has_one_order):
         return SessionFindings(certificate=omission("views", len(history.sessions)))
     chains = history.execution.derive(chains_of)
     words = (
-        "{who} cannot have seen these writes in any order that keeps each client's own",
-        "what {who} read besides, and the clients' own orders, put",
+        "no order that preserves each client's program order explains what {who} read",
+        "{who}'s other reads and the clients' program order place",
     )
     certificate = partial(views, "views", chains, reader=None, whole=True)
     return _check_each_view(
@@ -116,7 +117,7 @@ def _check_causal_order(history: SessionHistory, beyond: Callable[[CausalOrder],
     order = history.execution.derive(causal_order_of)
     chains, doubts = order.chains, (order.doubt,) if order.doubt else ()
     if order.past is None:
-        cycle = partial(_describe_cycle, chains, order.edges, "CyclicCO", "no order of causes and effects fits that")
+        cycle = partial(_describe_cycle, chains, order.edges, "CyclicCO", "that makes an operation its own cause")
         return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
     wrong = history.execution.derive(overwritten_reads)
     if len(wrong):
@@ -158,13 +159,13 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     history, of, source = order.chains.history, order.chains.operation, int(order.chains.nodes[read, 2])
     builder, saw, who = WitnessBuilder(order.chains, order.edges), history.did(of[read]), history.who(of[write])
     if source == write:
-        return builder.pair("CyclicCO", f"{saw}, but {who} wrote it only after that.", [(read, write)],
+        return builder.pair("CyclicCO", f"{saw}, but {who} did not write it until later.", [(read, write)],
                           [(write, read, READS_FROM)])  # fmt: skip
-    known = "it had already" if who == history.who(of[read]) else f"already knew that {who} had"
+    known = "it had already" if who == history.who(of[read]) else f"it already knew that {who} had"
     if source < 0:
         text = f"{saw}, but {known} written {history.value(of[write])}."
         return builder.pair("WriteCOInitRead", text, [(write, read)])
-    text = f"{saw}, but {known} replaced it by {history.value(of[write])}."
+    text = f"{saw}, but {known} replaced it with {history.value(of[write])}."
     return builder.pair("WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)])
 
 
@@ -227,7 +228,7 @@ def _check_each_view(
             elif saturated.lists is not None and len(chains.nodes) <= MAX_CERTIFIED:
                 lists[chain] = saturated.lists
     names = ", ".join(chains.client(chain) for chain in unfinished[:5])
-    why = f"the budget ended before the order of {len(unfinished)} sessions was complete ({names})"
+    why = f"the budget ran out with {count(len(unfinished), 'session')} still unchecked ({names})"
     reasons = (Statement(Why.BUDGET, why),) if unfinished else ()
     tried = _advise_budget(options) if unfinished else ()
     shown = None if broken or unfinished else certificate(lists)
@@ -243,5 +244,5 @@ def _describe_view(
         return _describe_cycle(chains, saturated.edges, anomalies[0], words[0].format(who=who))
     read, write = (chains.operation[node] for node in saturated.missed)
     name = chains.history.name(write)
-    text = f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} before that."
+    text = f"{chains.history.did(read)}, the initial value, but {words[1].format(who=who)} {name} before this read."
     return WitnessBuilder(chains, saturated.edges).pair(anomalies[1], text, [saturated.missed[::-1]])

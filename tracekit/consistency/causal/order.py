@@ -30,7 +30,7 @@ MAX_BYTES = 4 << 30
 BLOCK = 1 << 16
 """The number of operations whose recorded past is looked up at a time."""
 
-SESSIONS = Statement(Assumed.ORDER, "causality: sessions and reads")
+SESSIONS = Statement(Assumed.ORDER, "causality: session order and reads-from")
 
 ALL, NOBODY = causal.ALL, causal.NOBODY
 
@@ -197,7 +197,8 @@ class Chains:
         if size <= MAX_BYTES:
             return None
         why = (
-            f"the clocks of {self.slots:,} operations of {self.count:,} sessions need {size / 2**30:.0f} GiB of memory"
+            f"vector clocks for {self.slots:,} operations in {self.count:,} sessions need {size / 2**30:.0f} GiB of "
+            "memory"
         )
         return Statement(Why.MEMORY, why)
 
@@ -334,7 +335,7 @@ def causal_order_of(execution: Execution) -> CausalOrder:
         clocked[chains.entry[messages.start]] = True
         chains = chains_with_clocks(chains.history, clocked)
         extra = chains.branches + messages
-        what = "sessions, reads and recorded messages" if causality == "both" else "recorded messages alone"
+        what = "session order, reads-from and recorded messages" if causality == "both" else "recorded messages alone"
         words = Statement(Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)")
     reader = NOBODY if causality == "messages" else ALL
     return CausalOrder(chains, extra, reader, words, doubt)
@@ -389,7 +390,7 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
             starts.append(start[grown])
             ends.append(end_node[grown])
     unordered = len(hb.unordered)
-    why = f"what precedes {unordered} events is not known, so causality may be larger than recorded"
+    why = f"the predecessors of {unordered} events are not known, so causal order may be incomplete"
     doubt = Statement(Why.ORDER_UNKNOWN, why) if unordered else None
     if not starts:
         return Edges.of(np.empty(0, np.int32), np.empty(0, np.int32), EdgeKind.MESSAGE), doubt

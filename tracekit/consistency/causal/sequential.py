@@ -23,11 +23,11 @@ MAX_SHOWN = 5
 """The number of operations that a sentence names."""
 
 
-@session_check("consistency.sequential", "orders that must hold", search=True, repeated=True)
+@session_check("consistency.sequential", "ordering constraints", search=True, repeated=True)
 def sequential(history: SessionHistory, options: Options) -> SessionFindings:
-    """One order of all operations keeps each client's own and explains each read."""
+    """One order of all operations preserves each client's program order and explains every read."""
     if len(history.thin_air()):
-        return SessionFindings(method="values that nobody wrote")
+        return SessionFindings(method="reads of unwritten values")
     chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))
     if large := chains.too_large():
         return SessionFindings(reasons=(large,))
@@ -36,13 +36,13 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     half = Budget(options.budget_s / 2)
     saturated = saturate(chains, chains.readers, ALL, chains.branches, half, total=True)
     if saturated.cyclic:
-        why = "no single order of all operations fits that"
+        why = "no single order of all operations allows that"
         builder = WitnessBuilder(chains, saturated.edges)
         return SessionFindings((partial(builder.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1)
     outcome = search(chains, saturated, budget)
-    method = f"orders that must hold; then {'a search' if outcome.states else 'one order, without going back'}"
+    method = f"ordering constraints, then {'a search' if outcome.states else 'a greedy order'}"
     if outcome.found and _splits_a_cas(chains, outcome):
-        why = "in the order that was found, other writes come between what a compare-and-set read and what it wrote"
+        why = "in the order that was found, another write comes between the read and the write of a compare-and-set"
         return SessionFindings(reasons=(Statement(Why.UNSUPPORTED, why),), method=method)
     if outcome.found:
         return SessionFindings(method=method, certificate=_certificate(chains, outcome))
@@ -78,8 +78,8 @@ def _describe_exhaustion(chains: Chains, outcome: Outcome) -> Violation:
     """The violation when every order was ruled out. It shows where the longest prefix ended."""
     history, stopped = chains.history, chains.operation[list(outcome.stopped)]
     text = (
-        "No single order of all operations fits what was read: every one was excluded. The longest has "
-        f"{outcome.longest} of {count(len(chains.entry), 'operation')}; none of these can come next: "
+        f"No single order of all operations explains the reads. The longest valid order has {outcome.longest} of "
+        f"{count(len(chains.entry), 'operation')}, and none of these can come next: "
         f"{listed([history.name(o) for o in stopped[:MAX_SHOWN]])}."
     )
     *others, last = stopped[:MAX_LISTED].tolist()
@@ -95,8 +95,8 @@ def _why_given_up(chains: Chains, outcome: Outcome) -> Statement:
     waiting = listed([history.name(chains.operation[u]) for u in outcome.stopped[:MAX_SHOWN]])
     assert outcome.reason is not None, "the search gave up"
     return outcome.reason.reworded(
-        f"{outcome.reason} after {outcome.steps:,} steps ({sizes}): the longest order found has "
-        f"{count(outcome.longest, 'operation')}; none of these can come next: {waiting}"
+        f"{outcome.reason} after {outcome.steps:,} steps ({sizes}). The longest order found has "
+        f"{count(outcome.longest, 'operation')}, and none of these can come next: {waiting}"
     )
 
 
@@ -116,6 +116,6 @@ def _advice(history: SessionHistory, outcome: Outcome, options: Options) -> tupl
     if history.ambiguity:
         tried.append(DISTINCT)
     if history.sessions.open.any():
-        tried.append("let clients retry or read back what was not answered")
-    tried.append("--check consistency.causal: weaker, and decided in seconds")
+        tried.append("have clients retry or read back operations that got no response")
+    tried.append("--check consistency.causal, which is weaker but much faster to decide")
     return tuple(tried)

@@ -93,9 +93,9 @@ def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
         if ended == interleaving.EXCLUDED:
             return state.outcome(exhausted=True)
         if ended == interleaving.FULL:
-            return state.outcome(reason=Statement(Why.MEMORY, "the memory for excluded states is full"))
+            return state.outcome(reason=Statement(Why.MEMORY, "the search ran out of memory"))
         if budget.left < 0:
-            return state.outcome(reason=Statement(Why.BUDGET, "the budget ended"))
+            return state.outcome(reason=Statement(Why.BUDGET, "the budget ran out"))
     raise AssertionError("turns never end")
 
 

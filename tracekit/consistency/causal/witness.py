@@ -22,9 +22,8 @@ import numpy as np
 from tracekit.base.arrays import Int32, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement
-from tracekit.base.words import listed
 from tracekit.consistency.causal.order import Chains, EdgeKind, Edges
-from tracekit.consistency.history import READS_FROM
+from tracekit.consistency.history import READS_FROM, contradiction
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
 
@@ -135,10 +134,8 @@ class WitnessBuilder:
         # Reads-from edges are obvious, so they are mentioned only if there are no others.
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
         clauses = [self._describe_hop(step) for step in essential]
-        more = [f"{len(clauses) - 4} more such steps"] if len(clauses) > 4 else []
-        return self.build(
-            anomaly, f"{listed(clauses[:4] + more)}: {why}.", steps, self._explain_conflicts(cycle), cycle
-        )
+        more = [f"{len(clauses) - 4} more steps"] if len(clauses) > 4 else []
+        return self.build(anomaly, contradiction(clauses[:4] + more, why), steps, self._explain_conflicts(cycle), cycle)
 
     def _describe_hop(self, step: Hop) -> str:
         """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or ``s2 read 2 from x before it wrote 3 to y``."""
@@ -214,7 +211,12 @@ class WitnessBuilder:
         start, end, kind = int(self.edges.start[e]), int(self.edges.end[e]), EdgeKind(self.edges.kind[e])
         if kind >= EdgeKind.CONFLICT:
             reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
-            return start, end, Statement(Link.OVERWRITES, f"{reader} saw it replace that", reader=reader)
+            tie = reader.replace("{", "{{").replace("}", "}}") + " saw it overwrite {}"  # A template for the step.
+            return (
+                start,
+                end,
+                Statement(Link.OVERWRITES, f"{reader} saw it overwrite the other", reader=reader, tie=tie),
+            )
         reasons = {EdgeKind.SESSION: SAME_PROCESS, EdgeKind.READ_FROM: READS_FROM, EdgeKind.MESSAGE: BY_MESSAGE}
         return start, end, reasons[kind]
 

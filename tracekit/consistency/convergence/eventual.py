@@ -32,7 +32,7 @@ def _writes_occur(execution: Execution) -> bool:
 
 
 def _why_not(execution: Execution) -> str:
-    return "the clients only read, so there is nothing to agree on" if applies(execution) else why_not(execution)
+    return "the clients only read, so there is nothing to converge on" if applies(execution) else why_not(execution)
 
 
 @client_check("consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not)
@@ -42,11 +42,11 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     real_time = execution.operations.real_time
     skew = real_time.skew_ns
     if skew is None:
-        why = f"{real_time.text}: which reads came after the last write is not known"
+        why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
     if settle is not None and real_time.column not in CLOCKS:
-        why = f"{SETTLE} is declared, and real time is no clock: {real_time.text}"
+        why = f"{SETTLE} is declared, but the operations are not ordered by a clock ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
     final = final_reads(history, settle or 0, skew)
     sure = final if settle is not None else final.latest().at_rest()
@@ -93,7 +93,10 @@ def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
     if not len(final.unclear):
         return []
     first = history.execution.trace.event(int(history.operations.row[final.unclear[0]]))
-    why = f"{len(final.unclear)} operations cannot be told apart (first: {first}): their keys are not judged"
+    why = (
+        f"{count(len(final.unclear), 'operation')} cannot be interpreted (first: {first}), so the affected keys are "
+        "not checked"
+    )
     return [Statement(Why.AMBIGUOUS, why)]
 
 
@@ -101,14 +104,17 @@ def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[State
     """The reason if some keys have final reads from too few replicas."""
     replica_counts = final.replica_counts()
     if not final.judged.any():
-        return [Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be judged")]
+        return [Statement(Why.NOTHING_EXAMINED, "no key was written by operations that can be checked")]
     wanted = min(2, count_replicas(history))
     few = np.flatnonzero(final.judged & (replica_counts < wanted))
     if not len(few):
         return []
     some = history.key_name(int(few[0]))
-    readers = "a replica" if wanted == 1 else "two replicas"
-    why = f"{len(few)} of {int(final.judged.sum())} written keys have no final reads of {readers} (first: {some})"
+    readers = "any replica" if wanted == 1 else "two replicas"
+    why = (
+        f"there are no final reads from {readers} for {len(few)} of {count(int(final.judged.sum()), 'written key')} "
+        f"(first: {some})"
+    )
     return [Statement(Why.NOT_SETTLED, why)]
 
 
@@ -119,14 +125,12 @@ def _why_still_writing(history: SessionHistory, differing: list[int], sure: list
         return []
     first = history.key_name(unsure[0])
     seen = f"{count(len(unsure), 'key')} had different values when last read (first: {first})"
-    return [Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written then")]
+    return [Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written at the time")]
 
 
 def _quiescence_assumption(settle: int | None) -> Statement:
     if settle is None:
-        return Statement(
-            Assumed.FAULTS, "quiescence: nothing moved any more when each replica was read last (declared)"
-        )
+        return Statement(Assumed.FAULTS, "quiescence: the system was idle at each replica's last read (declared)")
     text = f"quiescence: replicas agree within {duration(settle)} of the last write (declared)"
     return Statement(Assumed.FAULTS, text)
 
@@ -134,7 +138,7 @@ def _quiescence_assumption(settle: int | None) -> Statement:
 def _replica_assumption(execution: Execution) -> Statement:
     if "replica.server" in execution.trace:
         return Statement(Assumed.SESSIONS, "replicas: as recorded (replica.server)")
-    return Statement(Assumed.SESSIONS, "replicas: each client stands for one (assumed)")
+    return Statement(Assumed.SESSIONS, "each client is assumed to use its own replica")
 
 
 def _counts(final: FinalReads, disagreeing: list[int]) -> dict[str, Any]:
@@ -190,10 +194,11 @@ def _violation(history: SessionHistory, final: FinalReads, key: int) -> Violatio
     clauses = [f"{words[v]} ({', '.join(names[:MAX_SHOWN])})" for v, names in list(replicas.items())[:MAX_SHOWN]]
     where = history.key_name(key)
     if len(by_value) > 1:
-        text = f"After the last write to {where} the replicas still return different values: {', '.join(clauses)}."
+        text = f"After the last write to {where}, the replicas still return different values: {', '.join(clauses)}."
     else:
-        why = "which nobody wrote" if final.unwritten[places[0]] else "the initial value: what was written is lost"
-        text = f"After the last write to {where} everybody reads {clauses[0]}, {why}."
+        unwritten = final.unwritten[places[0]]
+        why = "which nobody wrote" if unwritten else "which is the initial value. The writes were lost"
+        text = f"After the last write to {where}, every replica returns {clauses[0]}, {why}."
     shown = dict.fromkeys([lagging[0], *by_value])
     reads = [int(of[final.entry[by_value[v][-1]]]) for v in list(shown)[:MAX_SHOWN]]
     facts = {

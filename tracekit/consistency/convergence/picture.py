@@ -34,6 +34,6 @@ def final_values(history: SessionHistory, final: FinalReads, key: int, lagging: 
     values = dict.fromkeys(str(cell["text"]) for cell in cells.values())
     return {
         "picture": "table", "title": f"The final values of {name}", "columns": list(cells), "rows": {name: cells},
-        "note": "Replicas may differ while writes spread. Once writing has stopped, all must reach one written value.",
+        "note": "Replicas may differ while writes propagate. Once writes stop, all must converge on one written value.",
         "colours": {text: number for number, text in enumerate(values)},
     }  # fmt: skip

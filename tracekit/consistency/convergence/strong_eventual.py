@@ -91,19 +91,20 @@ def _nothing_else(execution: Execution) -> bool:
     decides=_nothing_else,
 )  # fmt: skip
 def strong_eventual(replicas: Replicas) -> Finding:
-    """Replicas to which the same updates were delivered are in the same state."""
+    """Replicas that have received the same updates are in the same state."""
 
     def describe(states: States) -> Violation:
         _, pair = first_difference(replicas.in_file_order(states), "digest")
         first, second = (replicas.name(at) for at in pair.at)
         updates = sorted(replicas.updates(pair[:1]))
         named = ", ".join(updates[:MAX_SHOWN]) + (", ..." if len(updates) > MAX_SHOWN else "")
-        had = f"the same {count(len(updates), 'update')} ({named})" if updates else "no updates"
+        same = "update" if len(updates) == 1 else count(len(updates), "update")
+        had = f"the same {same} ({named})" if updates else "no updates"
         digests = " and ".join(str(replicas.value("replica.digest", at)) for at in pair.at)
         text = (
-            f"{first} and {second} had {had} delivered and are in different states: {digests}."
+            f"{first} and {second} received {had}, but are in different states: {digests}."
             if first != second
-            else f"{first} had {had} delivered at two moments, but was in different states: {digests}."
+            else f"{first} had received {had} at two points, but was in different states: {digests}."
         )
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
         steps = [(at, replicas.text(at)) for at in pair.at]
@@ -113,9 +114,9 @@ def strong_eventual(replicas: Replicas) -> Finding:
     sizes = np.diff(replicas.states.per("delivered").bounds)
     compared = int(sizes[sizes > 1].sum())
     alone = Statement(
-        Why.NOTHING_EXAMINED, "no two of the recorded states had the same updates delivered, so nothing was compared"
+        Why.NOTHING_EXAMINED, "no two recorded states have the same set of delivered updates, so nothing was compared"
     )
-    why = Statement(Why.EVENTS_MISSING, "its digest, or an update that was delivered before, is not recorded")
+    why = Statement(Why.EVENTS_MISSING, "its digest or an earlier delivery is not recorded")
     return one(
         "digest", per=("delivered",), of=replicas.states, describe=describe, examined=compared,
         undecided=replicas.unclear, why=why,

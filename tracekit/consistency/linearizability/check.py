@@ -58,10 +58,10 @@ def _required_by_default(execution: Execution) -> bool:
 
 @client_check("consistency.linearizable", _applies, columns=("f",), measured=True, declared=_required_by_default)
 def linearizable(execution: Execution, options: Options) -> CheckResult:
-    """Every operation takes effect at one moment between its invocation and its completion."""
+    """Every operation appears to take effect atomically at some point between its invocation and its response."""
     operations = execution.operations
     if operations.real_time.column is None and from_several_logs(execution):
-        why = "the logs have no times, so nothing orders the calls in one against those in another"
+        why = "the logs have no timestamps, so calls in different logs cannot be ordered"
         return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:])
     if len(operations) and not (operations.invoke >= 0).any():
         return responses_only.judge_without_invocations(execution, options, _judge)
@@ -109,7 +109,10 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     operations, (key, names) = history.operations, history.keys
     skew = history.skew or 0
     by = f" by more than {duration(skew)}" if skew else ""
-    early = f"that began before the end of an earlier one of their client{by}, by {operations.real_time.column}"
+    early = (
+        f"that started before an earlier one of the same client finished{by}, according to "
+        f"{operations.real_time.column}"
+    )
     stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
     if stepped.any():
         stepped &= out_of_turn(history.execution.trace, operations, skew)
@@ -117,11 +120,11 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     for some, code, what in (
         (np.flatnonzero(stepped), Why.CONTRADICTORY, early),
         (np.flatnonzero(operations.doubtful), Why.AMBIGUOUS, _what_is_doubtful(operations)),
-        (actions.contradictory, Why.CONTRADICTORY, "whose response does not fit the value that was to be written"),
+        (actions.contradictory, Why.CONTRADICTORY, "whose response does not match the value that was to be written"),
         (
             difference(actions.malformed, actions.contradictory),
             Why.UNSUPPORTED,
-            "that the model does not have, or whose values it cannot read",
+            "that the model does not support, or whose values it cannot read",
         ),
         (actions.lost, Why.EVENTS_MISSING, "whose invocation and value are not recorded"),
     ):
@@ -131,20 +134,20 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
         keys[key[some]] = True
         subject, lost = f"{count(len(some), 'operation')} {what}", code is Why.EVENTS_MISSING
         if None in names and len(names) > 1 and keys[names.index(None)]:
-            excuses.append((Statement(code, f"{subject} may be about any key"), np.ones(len(subhistories), np.bool_)))
+            excuses.append((Statement(code, f"{subject} may affect any key"), np.ones(len(subhistories), np.bool_)))
         elif lost:
             excuses.append((Statement(code, f"{subject} may explain it"), keys))
         if not lost:
             undecided |= keys
             share = f"{int(keys.sum())} of {count(len(subhistories), 'key')}"
-            reasons.append(Statement(code, f"{share} undecided: {subject} (first: {history.event(some[0])})"))
+            reasons.append(Statement(code, f"{share} undecided because of {subject} (first: {history.event(some[0])})"))
     return _Unclear(undecided, tuple(reasons), tuple(excuses))
 
 
 def _what_is_doubtful(operations: Operations) -> str:
     if MISMATCH in operations.problems:
-        return "whose response names another function or key than the call, or belongs to another call"
-    return "whose answers cannot be told apart"
+        return "whose response names a different function or key than the call, or belongs to another call"
+    return "whose responses cannot be matched to their calls"
 
 
 def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
@@ -165,7 +168,7 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
             reasons, steps = [coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
     real_time = operations.real_time.text
     if operations.real_time.overridden:
-        real_time = real_time.reworded(f"{real_time}, judged with a skew of {duration(skew or 0)}")
+        real_time = real_time.reworded(f"{real_time}, checked with a skew of {duration(skew or 0)}")
     about_clocks = (GIVE_SKEW,) if operations.real_time.refuted and not final.broken else ()
     assert history.choice is not None, "judged under a model"
     return CheckResult(
@@ -187,7 +190,7 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
 def _why_nothing_checked(history: History) -> str:
     specification = history.choice_or_default.specification
     if specification is not None and specification.needs_two:
-        return "it takes two results to compare, and the run has fewer"
+        return "the check needs two results to compare, and the run has fewer"
     if history.choice_or_default.nil_any:
         return "no read returned a value, and nil=any says that a read of nil proves nothing"
     return "only updates succeeded, and none returned a result that could be wrong"
@@ -208,7 +211,9 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     """Says which results are not checked, and guesses what the results of a counter's updates mean."""
     a, choice = history.actions, history.choice_or_default
     if a.unread:
-        yield Statement(Assumed.MODEL, f"the results of {listed(a.unread)} are not checked: the model has none")
+        yield Statement(
+            Assumed.MODEL, f"the results of {listed(a.unread)} are not checked, because the model defines none"
+        )
     if choice.model.name != "counter" or choice.settings["returns"] != "auto" or a.calls is None:
         return
     counted = a.calls.answered[isin(a.operation, a.checked) & (a.effect != ANY)]
@@ -216,7 +221,7 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
         others = []
         if violated and (counted == counted[0]).all() and (a.effect == ANY).any():
             evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
-            reading, model = "that only acknowledges it", choice.spelled(returns="nothing")
+            reading, model = "that value is only an acknowledgment", choice.spelled(returns="nothing")
             others = [Alternative(reading, evidence, choice.option(returns="nothing"), options={"model": model})]
         yield Guess(Assumed.MODEL, "updates return the count", "assumed", choice.option(returns="count"), others)
 
@@ -226,7 +231,7 @@ def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> lis
     choice, (_, numbered) = subhistories.history.choice, findings.methods["revisions"]
     if choice is None or not choice.revision_asserts or numbered == np.count_nonzero(subhistories.sizes):
         return []
-    why = "some keys are not judged in the order of revisions, which some of their operations lack"
+    why = "some keys are not checked in revision order, because some of their operations have no revision"
     return [Statement(Why.FIELD_MISSING, why)]
 
 
@@ -254,12 +259,12 @@ def _violations(judgement: Judgement, findings: Findings, skew: int | None, opti
 
 def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:
     event = subhistories.history.event
-    crashed = f", {left.crashed} of them never answered" if left.crashed else ""
-    open_ = "1 operation is open" if left.open == 1 else f"{left.open} operations are open at once"
-    before = "1 event before it has" if left.decided == 1 else f"{left.decided} events before them have"
+    crashed = f", {left.crashed} of them without a response" if left.crashed else ""
+    open_ = "1 operation is pending" if left.open == 1 else f"{left.open} operations are pending at once"
+    before = "The 1 earlier event is" if left.decided == 1 else f"The {left.decided} earlier events are"
     return left.reason.reworded(
-        f"{subhistories.name(key)} is undecided: {open_} from {event(left.since)} to {event(left.at)}{crashed}; "
-        f"{before} an order; {left.reason}"
+        f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} to "
+        f"{event(left.at)}{crashed}. {before} linearizable"
     )
 
 
@@ -271,12 +276,12 @@ def _advice(subhistories: Subhistories, findings: Findings, options: Options) ->
     if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
         tried.append(f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s")
     if any(left.crashed for left in undecided):
-        tried.append("let clients retry or read back what was not answered: every open operation doubles the work")
+        tried.append("have clients retry or read back operations that got no response, since each one doubles the work")
     if subhistories.actions.calls is None:
-        tried.append("record distinct values for writes: keys with unique values never need the search")
+        tried.append("write unique values, since keys with unique values need no search")
     tried += dict.fromkeys(left.advice for left in undecided if left.advice)
     if any(left.open > 1 for left in undecided):
-        tried.append("let fewer clients call at once: the work grows with the operations that are open together")
+        tried.append("use fewer concurrent clients, since the work grows with the number of overlapping operations")
     return tuple(tried)
 
 
@@ -286,9 +291,9 @@ def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, An
     if not total:
         return None
     if total > MAX_CERTIFIED:
-        omitted = f"{total} operations: more than {MAX_CERTIFIED}; the check derives it again"
+        omitted = f"{total} operations are too many to list (the limit is {MAX_CERTIFIED})"
     elif len(findings.orders) < np.count_nonzero(subhistories.sizes):
-        omitted = "the method of some keys keeps no order of them"
+        omitted = "some keys were decided by a method that produces no order"
     else:
         orders = sorted(findings.orders.items())
         keys = [{"key": subhistories.names[key], "order": [event(o) for o in order]} for key, order in orders]

@@ -46,7 +46,7 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     unique = registers.written_once(subhistories)
     asserted = choice is not None and choice.revision_asserts
     by_number = (~unique | asserted) & (subhistories.actions.calls is None)
-    take("revisions", "order of revisions (the store's own)", by_number, revisions.decide)
+    take("revisions", "the store's revision order", by_number, revisions.decide)
     take("zones", "zones (unique values)", unique, registers.decide)
     spelled = "chains of appends (reads show their order)"
     take("appends", spelled, appends.decidable(subhistories), partial(appends.decide, budget=budget))

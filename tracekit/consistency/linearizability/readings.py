@@ -40,7 +40,7 @@ INITIAL_VALUES_BUDGET_S = 3.0
 
 ONLY_READS = Statement(
     Why.EVENTS_MISSING,
-    "only reads are recorded, and they differ: who wrote is not known (--model NAME judges them all the same)",
+    "only reads are recorded, and they differ, so the writes must be missing (--model NAME checks them anyway)",
 )
 """The reason when a history has only reads and the user named no model."""
 
@@ -98,7 +98,7 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
         result, excused = result.read_as(as_weaker, keys, budget, only_excused=True)
         if excused:
             name = choice.model.name
-            why = f"what came out of {subhistories.listed(excused)} fits a {weaker}, but no {name}: say which it is,"
+            why = f"the results from {subhistories.listed(excused)} fit a {weaker} but not a {name}; choose"
             reason = Statement(Why.AMBIGUOUS, f"{why} --model {weaker} or --model {name}")
             result = replace(result, reasons=(*result.reasons, reason))
     return result

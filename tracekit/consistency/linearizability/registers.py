@@ -245,7 +245,7 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
             np.argmax(np.where(subhistories.actions.end == NEVER, -1, subhistories.actions.end))
         ]
     )
-    text = f"No order of the values of {subhistories.history.object_name(last)} fits what was read."
+    text = f"No order of the values of {subhistories.history.object_name(last)} explains the reads."
     return subhistories.history.violation("stale-read", text, last, (), (), subhistories.history.facts(last))
 
 
@@ -320,11 +320,11 @@ def _describe_stale_read(
     who, newer = history.who(op[replaced]), history.value(op[replaced])
     subject = "it" if who == history.who(read) else who
     initial = len(steps) == 1 or clusters.writer[clusters.cluster[steps[-1][0]]] < 0
-    change = f"written {newer}" if initial else f"replaced it by {newer}"
+    change = f"written {newer}" if initial else f"replaced it with {newer}"
     text = f"{history.did(read)}, but {subject} had already {change}."
     if any(entry != replaced for entry in (steps[0][0], *(later for _, later in steps[1:]))):
         clauses = [
-            f"{history.name(op[one])} ended before {history.name(op[other])} began" for one, other in steps[::-1]
+            f"{history.name(op[one])} finished before {history.name(op[other])} started" for one, other in steps[::-1]
         ]
         text += f" {'; '.join(clauses)}."
     ties: list[Tie] = []

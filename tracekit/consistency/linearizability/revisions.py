@@ -119,13 +119,14 @@ def _find_inversion(start: Int64, end: Int64) -> tuple[int, int] | None:
 def _describe_wrong_read(subhistories: Subhistories, entry: int, last: int, state: int) -> Broken:
     history, operation = subhistories.history, subhistories.actions.operation[entry]
     was = subhistories.actions.values.text(state)
-    text = f"{history.did(operation)}, but {history.object_name(operation)} was {was} in the order of revisions."
-    ties = () if last < 0 else ((last, entry, Statement(Link.REVISION, "has a later revision than that")),)
+    text = f"{history.did(operation)}, but {history.object_name(operation)} was {was} at that point in revision order."
+    later = Statement(Link.REVISION, "has a later revision than the other", tie="has a later revision than {}")
+    ties = () if last < 0 else ((last, entry, later),)
     return broken_by(subhistories, "against-revisions", text, {last, entry} - {-1}, breaks=entry, ties=ties)
 
 
 def _describe_inversion(subhistories: Subhistories, first: int, second: int) -> Broken:
     name = subhistories.history.name
     one, other = subhistories.actions.operation[[second, first]]
-    text = f"{name(one)} ended before {name(other)} began, but has the later revision."
+    text = f"{name(one)} finished before {name(other)} started, but has the later revision."
     return broken_by(subhistories, "against-revisions", text, (second, first), breaks=first)

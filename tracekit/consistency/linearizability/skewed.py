@@ -81,9 +81,9 @@ def allow_for_skew(
     reasons = []
     if unordered := [key for key in excused if unclear[key]]:
         why = (
-            f"{subhistories.listed(unordered)}: not linearizable by the clocks, linearizable with a skew "
-            f"of {duration(skew)}, but some client has several calls open at once, and what order that leaves between "
-            "its calls is not judged"
+            f"{subhistories.listed(unordered)}: not linearizable by the timestamps, but linearizable with a skew of "
+            f"{duration(skew)}. However, a client has several calls pending at once, and the order of those calls is "
+            "not checked"
         )
         reasons.append(Statement(Why.ORDER_UNKNOWN, why))
     by_skew = [subhistories.names[key] for key in excused if not unclear[key]]
@@ -108,8 +108,8 @@ def _without_clocks(subhistories: Subhistories, findings: Findings, budget: Budg
         return replace(findings, broken=proven), []
     verdict = f"{subhistories.listed(unproven)}: not linearizable" if unproven else "linearizable"
     refuted = subhistories.history.operations.real_time.refuted
-    differ = "messages show that they differ" if refuted else "they are declared to differ without a bound"
-    why = Statement(Why.CLOCKS_DIFFER, f"{verdict} by the clocks, but {differ}: nothing follows")
+    differ = "messages show clock skew" if refuted else "the declared clock skew has no bound"
+    why = Statement(Why.CLOCKS_DIFFER, f"{verdict} by the timestamps, but {differ}, so that proves nothing")
     return replace(findings, broken=proven), [why]
 
 

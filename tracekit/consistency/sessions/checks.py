@@ -25,7 +25,7 @@ from tracekit.execution import Execution, Options
 from tracekit.results import Violation
 
 METHOD = "constraints on one order of all writes"
-OWN_ORDER = "each client's writes in its own order"
+OWN_ORDER = "monotonic writes"
 
 NEEDED = {
     Axiom.READ_YOUR_WRITES: "no client read a key after writing it",
@@ -38,25 +38,25 @@ NEEDED = {
 
 @session_check("session.read-your-writes", METHOD)
 def read_your_writes(history: SessionHistory, options: Options) -> SessionFindings:
-    """A client's reads know what it wrote before."""
+    """A client's reads reflect its own earlier writes."""
     return _judge(history, (Axiom.READ_YOUR_WRITES,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
 @session_check("session.monotonic-reads", METHOD)
 def monotonic_reads(history: SessionHistory, options: Options) -> SessionFindings:
-    """What a client has seen stays seen: its reads of a key never go back."""
+    """A client's later reads of a key never return an older value than its earlier reads."""
     return _judge(history, (Axiom.MONOTONIC_READS,), Axiom.MONOTONIC_WRITES, OWN_ORDER)
 
 
 @session_check("session.monotonic-writes", METHOD)
 def monotonic_writes(history: SessionHistory, options: Options) -> SessionFindings:
-    """Everybody whose reads are monotonic sees a client's writes in the order in which it made them."""
+    """Clients with monotonic reads see each client's writes in the order in which they were issued."""
     return _judge(history, (Axiom.MONOTONIC_READS, Axiom.MONOTONIC_WRITES))
 
 
 @session_check("session.writes-follow-reads", METHOD)
 def writes_follow_reads(history: SessionHistory, options: Options) -> SessionFindings:
-    """A write comes after everything that its client had read."""
+    """A write is ordered after every write that its client had read."""
     return _judge(history, (Axiom.WRITES_FOLLOW_READS,), Axiom.MONOTONIC_READS, "monotonic reads")
 
 
@@ -107,7 +107,7 @@ def _judge(
     if total or len(history.thin_air()):
         return SessionFindings(broken, total, facts=facts)
     if not could_break(history.sessions, derive(index_of), axioms[-1]):
-        return SessionFindings(facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so nothing could have broken it")
+        return SessionFindings(facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so the guarantee was never tested")
     remark = ""
     if besides is not None:
         both = constraints + constraints_of(history.sessions, derive(index_of), besides)
@@ -118,7 +118,7 @@ def _judge(
         if apart:
             facts["with_" + besides.name.lower()] = cycle_of_writes(history, both, cycle[0]).summary
             words = axioms[0].name.lower().replace("_", " ")
-            remark = f"{words}, but not together with {what}" + _overwritten(history, axioms, facts)
+            remark = f"{words} holds alone, but not together with {what}" + _overwritten(history, axioms, facts)
     return SessionFindings(facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints))
 
 
@@ -130,9 +130,9 @@ def _overwritten(history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict
     facts["reads_of_own_overwritten_writes"] = len(reads)
     if not len(reads):
         return ""
-    what = "reads return what their own client" if len(reads) > 1 else "read returns what its own client"
+    what = "reads return values that the same client" if len(reads) > 1 else "read returns a value that the same client"
     first = history.name(history.sessions.operation[reads[0]])
-    return f": {len(reads):,} {what} had overwritten (first: {first})"
+    return f"; {len(reads):,} {what} had overwritten (first: {first})"
 
 
 def _certificate(history: SessionHistory, axioms: tuple[Axiom, ...], constraints: Constraints) -> dict[str, object]:

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable_value
-from tracekit.base.words import listed
-from tracekit.consistency.history import READS_FROM, Tie
+from tracekit.consistency.history import READS_FROM, Tie, contradiction
 from tracekit.consistency.session_history import SessionHistory
 from tracekit.consistency.sessions.order import Axiom, Constraints
 from tracekit.order.happens_before import SAME_PROCESS
@@ -23,7 +22,7 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
     of, source = history.sessions.operation, int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
     done = f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
-    text = f"{history.did(of[read])}, the initial value, after it had {done}."
+    text = f"{history.did(of[read])}, the initial value, although it had already {done}."
     ties: list[Tie] = [] if own else [(of[source], of[shown], READS_FROM)]
     ties.append((of[shown], of[read], SAME_PROCESS))
     return _violation(history, "own-write-not-seen" if own else "value-lost", text, ties, {})
@@ -32,8 +31,9 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
 def cycle_of_writes(history: SessionHistory, constraints: Constraints, edges: Int64) -> Violation:
     """The violation for a cycle of writes, each of which must precede the next."""
     steps = _steps(history, constraints, edges)
-    more = [f"{len(steps) - 4} more such steps"] if len(steps) > 4 else []
-    text = f"{listed([step.why(history) for step in steps[:4]] + more)}: no single order of the writes fits that."
+    more = [f"{len(steps) - 4} more steps"] if len(steps) > 4 else []
+    clauses = [step.why(history) for step in steps[:4]] + more
+    text = contradiction(clauses, "no single order of the writes allows that")
     guarantees = [axiom.name.lower().replace("_", "-") for axiom in sorted({step.axiom for step in steps})]
     ties = [tie for step in steps[:MAX_WRITES] for tie in step.ties()]
     return _violation(history, "write-order-cycle", text, ties, {"writes": len(steps), "guarantees": guarantees})

@@ -55,13 +55,13 @@ def _why_not(execution: Execution) -> str:
     why_not=_why_not,
 )
 def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
-    """Reads are at most so many versions, and so long, behind."""
+    """No read lags behind by more than the declared number of versions or length of time."""
     history, bounds = execution.derive(session_history), execution.trace.run.bounds
     real_time = execution.operations.real_time
     staleness = execution.derive(staleness_of)
     over = _over_bound(staleness, bounds.get(VERSIONS), bounds.get(TIME))
     if real_time.skew_ns is None and not (_declared(execution) and len(over) + len(staleness.early)):
-        why = f"{real_time.text}: reads and writes of different clients cannot be compared"
+        why = f"reads and writes of different clients cannot be compared ({real_time.text})"
         tried = (GIVE_SKEW,) if real_time.refuted else ()
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),), tried=tried)
     facts = _facts(staleness)
@@ -78,7 +78,7 @@ def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     if not total and (coarse := why_no_real_time(execution.operations)):
         reasons = (*reasons, coarse)
     judged = SessionFindings(broken, total, reasons, facts=facts, remark=_remark(staleness), rests_on=rests_on)
-    result = result_of(history, judged, "writes certainly between each read and what it returned")
+    result = result_of(history, judged, "writes that each read certainly missed")
     initial = isin(history.sessions.operation[staleness.early], reads_of_initial_values(history))
     return doubt_empty_start(result, history) if 0 < result.violations_total == initial.sum() else result
 
@@ -99,9 +99,9 @@ def _why_time_unknown(staleness: Staleness, bounds: Any) -> tuple[Statement, ...
     if TIME not in bounds:
         return ()
     if staleness.clock is None:
-        return (Statement(Why.FIELD_MISSING, "a bound on time is declared, and no time was recorded"),)
+        return (Statement(Why.FIELD_MISSING, "a bound on time is declared, but no time was recorded"),)
     unknown = int((staleness.behind_ns < 0).sum())
-    why = f"{unknown} stale reads have no {staleness.clock}, or what replaced them has none"
+    why = f"{staleness.clock} is missing for {count(unknown, 'stale read')}, or for the writes that were missed"
     return (Statement(Why.FIELD_MISSING, why),) if unknown else ()
 
 
@@ -137,15 +137,12 @@ def _quantiles(values: Int64) -> dict[str, int]:
 
 
 def _remark(staleness: Staleness) -> str:
-    """A summary such as ``2 stale reads, worst 340 ms behind``."""
-    count = len(staleness.stale)
-    if not count:
+    """A summary such as ``2 stale reads (worst lag: 340 ms, 3 versions)``."""
+    if not len(staleness.stale):
         return "no stale reads" if staleness.rules_out_stale_reads else ""
-    words = f"{count:,} stale read{'s' if count > 1 else ''}, worst "
-    most = int(staleness.versions.max())
-    versions = f"{most:,} version{'s' if most > 1 else ''} behind"
-    worst = int(staleness.behind_ns.max())
-    return words + (f"{duration(worst)} behind, {versions}" if worst >= 0 else versions)
+    versions, worst = count(int(staleness.versions.max()), "version"), int(staleness.behind_ns.max())
+    lag = f"{duration(worst)}, {versions}" if worst >= 0 else versions
+    return f"{count(len(staleness.stale), 'stale read')} ({'worst lag' if len(staleness.stale) > 1 else 'lag'}: {lag})"
 
 
 def _describe_early_read(staleness: Staleness, entry: int) -> Violation:
@@ -161,10 +158,10 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
     versions, behind = int(staleness.versions[place]), int(staleness.behind_ns[at])
     declared = [count(bounds[VERSIONS], "version")] if VERSIONS in bounds else []
     declared += [duration(bounds[TIME])] if TIME in bounds else []
-    since = f" at least {duration(behind)} before" if behind >= 0 else ""
+    since = f" at least {duration(behind)} earlier" if behind >= 0 else ""
     text = (
-        f"{history.did(read)}, which was {count(versions, 'version')} old: {history.who(newer)} had written "
-        f"{history.value(newer)}{since}. Declared: at most {' and '.join(declared)}."
+        f"{history.did(read)}, which was {count(versions, 'version')} old, since {history.who(newer)} had written "
+        f"{history.value(newer)}{since}. The declared bound is {' and '.join(declared)}."
     )
     proof = of[staleness.done_by[replaced_by]]  # This is the write itself, or a read that saw it.
     ties: list[Tie] = [(proof, read, BEFORE)] + ([(newer, proof, READS_FROM)] if proof != newer else [])

@@ -32,7 +32,7 @@ ASSIGNMENTS = (
         _REGISTER,
         begins=frozen,
         empty="nil",
-        values="write: the value; read answers it, null before the first write",
+        values="write: the value; read returns it, or null before the first write",
     ),
     Model(
         "cas-register",
@@ -40,7 +40,7 @@ ASSIGNMENTS = (
         _CONDITIONAL,
         begins=frozen,
         empty="nil",
-        values="as register; cas: [old,new]; setnx: the value; both may return true or false",
+        values="like register; cas: [old,new]; setnx: the value; both may return true or false",
     ),
     Model(
         "kv",
@@ -50,7 +50,7 @@ ASSIGNMENTS = (
         empty_is_absent=True,
         begins=frozen,
         empty="nil",
-        values="as cas-register, at the key of the column `key`; append: text that goes behind the value",
+        values="like cas-register, with the key in the column `key`; append: the string to add to the end",
     ),
 )
 """Smallest first. If several cover a history, they agree on it and the first is used."""

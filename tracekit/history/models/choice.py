@@ -148,7 +148,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
         if origin is not Chosen.ASKED:
             raise TracekitError(
                 "TK302",
-                "code that a trace names is not run",
+                "tracekit does not run code that a trace names",
                 at=at,
                 found=text,
                 help=f"if you trust it: {shell.quoted('--model', text)}",
@@ -165,12 +165,12 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
         near = nearest(name, models())
         raise TracekitError(
             "TK302",
-            f"no model is named {name or '(nothing)'}",
+            f"unknown model {name or '(nothing)'}",
             at=at,
             found=text,
             want=", ".join(models()),
             near=near,
-            help="tracekit list models shows all of them; one of your own is file.py:NAME",
+            help="tracekit list models lists them all; for your own model, use file.py:NAME",
         )
     known = model.options if model.make or model in TRANSACTIONS else {**OPTIONS, **model.options}
     chosen = {option: values[0] for option, values in known.items()}
@@ -188,7 +188,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
                 at=at,
                 found=text,
                 want=" or ".join(f"{o}={_spelled(v, values)}" for o, values in wanted.items() for v in values)
-                or ("initial=VALUE" if model.begins else "no option: this model has none"),
+                or ("initial=VALUE" if model.begins else "no options, since this model has none"),
             )
         chosen[option] = value
     own = {option: chosen[option] for option in model.options}
@@ -209,7 +209,7 @@ def _initial(model: Model, value: str, at: str) -> str:
         model.begins(frozen(json.loads(text)))
     except (TypeError, ValueError, AttributeError):
         raise TracekitError(
-            "TK302", f"a {model.name} cannot begin with {value}", at=at, found=f"initial={value}", want=model.values
+            "TK302", f"a {model.name} cannot start with {value}", at=at, found=f"initial={value}", want=model.values
         ) from None
     return text
 
@@ -270,11 +270,11 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
         return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"
     known = {name for model in MODELS.values() for name in model.functions or ()}
     strange = sorted(recorded - known) or sorted(recorded)
-    why = f"no model has {'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
+    why = f"no model supports {'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
     step = "--model file.py:NAME, a model of your own (tracekit explain models)"
     if draft and recorded - known:
         example = f'{json.dumps(strange[0])} = "read" or "write"'
-        step = f"in {draft}, say under `values` of `f` what each call is ({example}), and delete any line `unsure.f`"
+        step = f"in {draft}, map each call under the `values` of `f` ({example}), and delete any `unsure.f` line"
     return Statement(Why.UNSUPPORTED, why), step
 
 

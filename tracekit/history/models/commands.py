@@ -153,6 +153,6 @@ COMMANDS = (
         begins=_stored,
         empty="nil",
         inferred=False,
-        values="as redis, but add is setnx; incr, decr and append leave a missing key missing; decr stops at 0",
+        values="like redis, but add is setnx; incr, decr and append leave a missing key missing; decr stops at 0",
     ),
 )

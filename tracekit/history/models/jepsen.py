@@ -29,32 +29,32 @@ JEPSEN: Mapping[str, Workload] = {
         _workload(
             "long-fork", "write read", "rw-register:initial=nil", "isolation.snapshot",
             "all readers see writes in one order",
-            'write: [["w",0,1]]; read answers [["r",0,1],["r",1,null]]',
+            'write: [["w",0,1]]; read returns [["r",0,1],["r",1,null]]',
         ),
         _workload(
             "dirty-reads", "write read", "rw-register:initial=-1", "isolation.read-committed",
             "nobody reads what an aborted transaction wrote",
-            "write: the number that all rows get; read answers the list of all rows: [3,3,3]",
+            "write: the number to write to all rows; read returns the list of all rows: [3,3,3]",
         ),
         _workload(
             "monotonic", "inc read", "rw-register:initial=-1", "isolation.strict-serializable",
-            "no counter is seen to go back",
-            'inc: the key, and answers its new value, {"3":7}, or {}; read answers {"3":7,"4":-1}',
+            "no counter appears to decrease",
+            'inc: the key, and returns its new value, {"3":7}, or {}; read returns {"3":7,"4":-1}',
         ),
         _workload(
             "sequential", "write read", "rw-register:initial=nil", "isolation.strong-session-serializable",
-            "a client's inserts become visible in its order",
-            'write: the key; read answers the key and its subkeys, the last first: [7,[null,"7_1","7_0"]]',
+            "a client's inserts become visible in program order",
+            'write: the key; read returns the key and its subkeys, last one first: [7,[null,"7_1","7_0"]]',
         ),
         _workload(
             "total-queue", "enqueue dequeue drain", "bag", "consistency.durability",
-            "what goes in comes out, at least once",
-            "enqueue: the element; dequeue answers it; drain answers the list of all that was left",
+            "every enqueued element is dequeued at least once",
+            "enqueue: the element; dequeue returns it; drain returns the list of remaining elements",
         ),
         _workload(
             "set-full", "add read", "set", "consistency.durability",
-            "what was added is there in the end",
-            "add: the element; read answers the list of all elements",
+            "every added element is in the final read",
+            "add: the element; read returns the list of all elements",
         ),
     )
 }  # fmt: skip

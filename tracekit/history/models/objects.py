@@ -56,7 +56,7 @@ def _record(value: Any) -> bool:
 
 def _integer(value: Any) -> int:
     if not _number(value):
-        raise TypeError("no whole number")
+        raise TypeError("not an integer")
     return int(value)
 
 
@@ -108,7 +108,7 @@ def _count_or_acknowledgement(value: Any) -> bool:
 
 def _tuple(value: Any) -> tuple[Any, ...]:
     if not _list_or_null(value):
-        raise TypeError("no list")
+        raise TypeError("not a list")
     return tuple(map(_member, value or ()))
 
 
@@ -126,7 +126,7 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
         if answer is not None and frozenset(map(_member, answer)) == state and len(answer) == len(state):
             return state
         if answer is not None and len(set(map(_member, answer))) < len(answer):
-            return Refused("a set has no member twice")
+            return Refused("a set cannot contain a member twice")
         return Refused(f"the set was {_list(sorted(state, key=str))}")
     member = _member(argument)
     there = member in state
@@ -263,7 +263,7 @@ def _multi_register(state: Record, f: str, argument: Any, answer: Any) -> Any:
 
 def _registers(value: Any) -> Record:
     if not _record(value):
-        raise TypeError("no object")
+        raise TypeError("not an object")
     return Record({name: _member(held) for name, held in value.items() if held is not None})
 
 
@@ -324,19 +324,19 @@ def _names(*canonical: str, **others: str) -> dict[str, str]:
 OBJECTS = (
     Model(
         "counter",
-        "a number, 0 at first: inc, dec, add, read",
+        "a number, initially 0: inc, dec, add, read",
         _names("read", "add", get="read", **COUNTING),
         keyed=True,
         options={"returns": ("auto", "count", "new", "old", "nothing")},
         make=_counters,
         begins=_integer,
         empty="0",
-        values="inc and dec: null (by 1) or a whole number; add: a whole number; they may return the new or the old"
+        values="inc and dec: null (by 1) or an integer; add: an integer; they may return the new or the old"
         " count; read returns the number",
     ),
     Model(
         "set",
-        "a set, empty at first: add, remove, contains, read",
+        "a set, initially empty: add, remove, contains, read",
         _names("add", "remove", "contains", "read", get="read", broadcast="add"),
         keyed=True,
         make=_fixed(
@@ -350,8 +350,8 @@ OBJECTS = (
         ),
         begins=_members,
         empty="[]",
-        values="the member; contains answers true or false; add and remove may answer whether they changed the set; "
-        "read answers the list of members in any order",
+        values="the member; contains returns true or false; add and remove may return whether they changed the set; "
+        "read returns the list of members in any order",
     ),
     Model(
         "queue",
@@ -363,7 +363,7 @@ OBJECTS = (
         weaker="bag",
         begins=_tuple,
         empty="[]",
-        values="enqueue: the member; dequeue and peek answer it, or null where the queue was empty",
+        values="enqueue: the member; dequeue and peek return it, or null if the queue was empty",
     ),
     Model(
         "stack",
@@ -376,7 +376,7 @@ OBJECTS = (
                 acknowledged=frozenset({"push"}),
             )
         ),
-        values="push: the member; pop and peek answer it, or null where the stack was empty",
+        values="push: the member; pop and peek return it, or null if the stack was empty",
     ),
     Model(
         "priority-queue",
@@ -385,27 +385,27 @@ OBJECTS = (
         keyed=True,
         options={"order": ("min", "max")},
         make=_priority_queue,
-        values="insert: a whole number; poll and peek answer it, or null where the queue was empty",
+        values="insert: an integer; poll and peek return it, or null if the queue was empty",
     ),
     Model(
         "mutex",
-        "a lock, free at first: acquire, release",
+        "a lock, initially free: acquire, release",
         _names("acquire", "release", lock="acquire", unlock="release"),
         keyed=True,
         make=_semaphore,
         valued=False,
-        values="none; acquire may answer false: it was held. Who holds it does not matter here",
+        values="none; acquire may return false if the lock was held; the holder is not checked",
     ),
     Model(
         "semaphore",
-        "permits=N permits: acquire, release",
+        "a semaphore with permits=N: acquire, release",
         _names("acquire", "release"),
         keyed=True,
         options={"permits": ("1",)},
         make=_semaphore,
         valued=False,
         inferred=False,
-        values="none; acquire may answer false: all permits were taken",
+        values="none; acquire may return false if all permits were taken",
     ),
     Model(
         "multi-register",
@@ -421,7 +421,7 @@ OBJECTS = (
         begins=_registers,
         empty="{}",
         inferred=False,
-        values='write: an object {"x":1,"y":2}; read answers one; a register that nobody wrote is null',
+        values='write: an object {"x":1,"y":2}; read returns such an object; an unwritten register is null',
     ),
     Model(
         "log",
@@ -429,6 +429,6 @@ OBJECTS = (
         _names("append", "read"),
         keyed=True,
         make=_fixed(_log(())),
-        values="append: the entry; read answers the list of all entries so far",
+        values="append: the entry; read returns the list of all entries so far",
     ),
 )  # fmt: skip

@@ -65,7 +65,7 @@ class States:
         try:
             return str(self.specification.describe(self.states[code]))
         except Exception as error:
-            raise self._model_error(f"describe raises {type(error).__name__}: {error}", code, "") from error
+            raise self._model_error(f"describe raised {type(error).__name__}: {error}", code, "") from error
 
     def successors(self, state: int, argument: int) -> tuple[int, ...]:
         """The possible states after a call; none if the call is refused.
@@ -82,7 +82,7 @@ class States:
         before = hash(self.states[state]) if foreign else 0
         result = self._step(state, argument)
         if foreign and hash(self.states[state]) != before:
-            raise self._model_error("step changes the state that it is given, instead of returning a new one", state,
+            raise self._model_error("step modified the state that it was given, instead of returning a new one", state,
                                self.call_text(argument))  # fmt: skip
         if isinstance(result, Refused) or result is Refused:
             self._known[state, argument] = ()
@@ -90,7 +90,7 @@ class States:
         codes = tuple(self._code(s, state, argument) for s in (result if isinstance(result, list) else [result]))
         if self._functions[argument // self._radix**2] in self.specification.observers and set(codes) - {state}:
             raise self._model_error(
-                "a call that it names as an observer changes the state", state, self.call_text(argument)
+                "a call that is declared an observer changed the state", state, self.call_text(argument)
             )
         self._known[state, argument] = codes
         return codes
@@ -104,9 +104,9 @@ class States:
         return result.reason if isinstance(result, Refused) and result.reason else f"it was {self.text(state)}"
 
     def call_text(self, argument: int) -> str:
-        """Describes a call for an error message, as in ``enqueue(3) answered nil``."""
+        """Describes a call for an error message, as in ``enqueue(3) returning nil``."""
         f, given, answer = self._call(argument)
-        result = "not answered" if answer is UNKNOWN else f"answered {shown(answer)}"
+        result = "without a response" if answer is UNKNOWN else f"returning {shown(answer)}"
         return f"{f}({'' if given is None else shown(given)}) {result}"
 
     def _step(self, state: int, argument: int) -> Any:
@@ -123,7 +123,7 @@ class States:
                 f"in {self.call_text(argument)} of the model, in the state {written(self.states[state])}"
             ) from None
         except (Exception, SystemExit) as error:
-            what = f"step raises {type(error).__name__}: {error}"
+            what = f"step raised {type(error).__name__}: {error}"
             raise self._model_error(what, state, self.call_text(argument)) from error
         finally:
             self.seconds_taken += time.monotonic() - started if foreign else 0.0
@@ -132,11 +132,13 @@ class States:
         try:
             code = self.codes.get(state)
         except TypeError as error:
-            what = f"step returns a {type(state).__name__}, which has no hash: states are tuples, frozensets, numbers"
+            what = f"step returned a {type(state).__name__}, which is not hashable; use tuples, frozensets or numbers"
             raise self._model_error(what, before, self.call_text(argument)) from error
         if code is None:
             if self.specification.foreign and compared_by_identity(state):
-                what = f"step returns a {type(state).__name__}, which equals only itself: give it __eq__ and __hash__"
+                what = (
+                    f"step returned a {type(state).__name__}, which is compared by identity; define __eq__ and __hash__"
+                )
                 raise self._model_error(what, before, self.call_text(argument))
             code = self.codes[state] = len(self.states)
             self.states.append(state)
@@ -144,7 +146,7 @@ class States:
 
     def _model_error(self, summary: str, state: int, call: str) -> TracekitError:
         return TracekitError(
-            "TK306", summary, at=f"model {self.name}", help="tracekit explain models says what a step returns",
+            "TK306", summary, at=f"model {self.name}", help="tracekit explain models describes what step must return",
             found=f"{call} in the state {written(self.states[state])}".strip(),
         )  # fmt: skip
 

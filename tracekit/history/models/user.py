@@ -40,14 +40,21 @@ def model_of(found: Any, text: str, at: str) -> Model:
         init = getattr(model, "init", None)
         initial = init() if callable(init) else init
     except (Exception, SystemExit) as error:  # whatever a user's code raises is the user's to read
-        raise _broken(text, at, f"{name} cannot be made: {type(error).__name__}: {error}") from error
+        raise _broken(text, at, f"{name} cannot be instantiated: {type(error).__name__}: {error}") from error
     step = getattr(model, "step", None)
     if not hasattr(model, "init") or not callable(step):
         raise _broken(text, at, f"{name} has no {'step function' if hasattr(model, 'init') else 'init'}")
     if not isinstance(initial, Hashable) or not _hashable(initial):
-        raise _broken(text, at, f"the initial state has no hash: {type(initial).__name__}; use tuples and frozensets")
+        raise _broken(
+            text,
+            at,
+            f"the initial state is a {type(initial).__name__}, which is not hashable; use tuples and frozensets",
+        )
     if compared_by_identity(initial):
-        what = f"the initial state is a {type(initial).__name__}, which equals only itself: give it __eq__ and __hash__"
+        what = (
+            f"the initial state is a {type(initial).__name__}, which is compared by identity; define __eq__ and "
+            "__hash__"
+        )
         raise _broken(text, at, what)
     specification = Specification(
         initial,
@@ -80,7 +87,7 @@ def _find_in_file(text: str, at: str) -> Any:
         models = [n for n, value in defined.items() if hasattr(value, "step") and not n.startswith("_")]
         raise TracekitError(
             "TK306",
-            f"{Path(file).name} has no model named {name}" if name else "which model of the file is meant?",
+            f"{Path(file).name} has no model named {name}" if name else "the name of the model is missing",
             at=at,
             found=text,
             want=", ".join(f"{file}:{n}" for n in models) or "an object with init and step",
@@ -98,4 +105,4 @@ def _hashable(state: Any) -> bool:
 
 
 def _broken(text: str, at: str, summary: str) -> TracekitError:
-    return TracekitError("TK306", summary, at=at, found=text, help="tracekit explain models shows a model")
+    return TracekitError("TK306", summary, at=at, found=text, help="tracekit explain models shows an example")

@@ -33,7 +33,7 @@ class Record(dict[str, Any]):
         return hash(frozenset(self.items()))
 
     def _frozen(self, *arguments: Any, **named: Any) -> NoReturn:
-        raise TypeError("values are never changed: build a new one, Record({**old, key: value})")
+        raise TypeError("values are immutable; build a new one, as in Record({**old, key: value})")
 
     __setitem__ = __delitem__ = update = pop = popitem = setdefault = clear = _frozen
 
@@ -78,7 +78,7 @@ def written(value: Any) -> str:
     try:
         return repr(value)
     except ValueError:
-        return f"a {type(value).__name__} of too many digits to show"
+        return f"a {type(value).__name__} with too many digits to show"
 
 
 @immutable
@@ -198,12 +198,12 @@ class Values:
     def _unseen(self) -> int:
         if not self.unseen:
             self.unseen.append(len(self.texts))
-            self.texts.append("a text that no read answered")  # No value of a trace has this code.
+            self.texts.append("a string that no read returned")  # No value of a trace has this code.
         return self.unseen[0]
 
     def refusal(self, state: int, argument: int) -> str:
         """Why nothing can be appended to a value."""
-        return f"{self.text(state)} is no string"
+        return f"{self.text(state)} is not a string"
 
     def is_text(self, code: int) -> bool:
         """Whether the value is a string."""

@@ -56,7 +56,7 @@ def _bags(options: Mapping[str, str]) -> Specification:
 
 def _unique_id(state: bool, f: str, argument: Any, answer: Any) -> Any:
     """The state of one id is whether it has been issued."""
-    return Refused("it had been given before") if state else True
+    return Refused("it had already been issued") if state else True
 
 
 def _balances(state: int | None, f: str, argument: Any, answer: Any) -> Any:
@@ -64,7 +64,7 @@ def _balances(state: int | None, f: str, argument: Any, answer: Any) -> Any:
     if f == "transfer" or answer is UNKNOWN:
         return state
     total = sum(answer.values())
-    return total if state in (None, total) else Refused(f"the accounts held {state} together, not {total}")
+    return total if state in (None, total) else Refused(f"the accounts held a total of {state}, not {total}")
 
 
 def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer: Any) -> Any:
@@ -99,7 +99,8 @@ def _echo(state: None, f: str, argument: Any, answer: Any) -> Any:
 WORKLOADS = (
     Model(
         "bag",
-        "gives each element once, in any order: enqueue, dequeue, drain; again until it is acknowledged: ack, nack",
+        "returns each element once, in any order: enqueue, dequeue, drain; redelivers it until it is acknowledged: "
+        "ack, nack",
         {name: name for name in ("enqueue", "dequeue", "peek", "drain", "ack", "nack")}
         | dict.fromkeys(("enq", "send", "publish"), "enqueue")
         | dict.fromkeys(("deq", "receive", "consume"), "dequeue")
@@ -107,18 +108,20 @@ WORKLOADS = (
         keyed=True,
         options={"fail": ("ignored", "empty")},
         make=_bags,
-        values="enqueue: the element; dequeue answers it, or null where the bag was empty; drain answers the list of"
-        " all that was left; ack and nack: the element",
+        values=(
+            "enqueue: the element; dequeue returns it, or null if the bag was empty; drain returns the list of "
+            "remaining elements; ack and nack: the element"
+        ),
     ),
     Model(
         "unique-ids",
-        "ids, each given once: generate",
+        "unique ids: generate",
         {"generate": "generate"},
         make=lambda options: Specification(
             False, _unique_id, answers={"generate": lambda value: value is not None}, needs_two=True
         ),
         by_answer=True,
-        values="generate answers the id",
+        values="generate returns the id",
     ),
     Model(
         "echo",
@@ -129,11 +132,11 @@ WORKLOADS = (
     ),
     Model(
         "bank",
-        "accounts that hold the same together at any time: transfer, read",
+        "accounts with a constant total: transfer, read",
         {"transfer": "transfer", "read": "read"},
         options={"overdraft": ("allowed", "forbidden")},
         make=_banks,
         begins=operator.index,
-        values='transfer: not looked at; read answers the balances of all accounts: {"a":10,"b":5}; initial: their sum',
+        values='transfer: ignored; read returns the balances of all accounts: {"a":10,"b":5}; initial: their sum',
     ),
 )  # fmt: skip

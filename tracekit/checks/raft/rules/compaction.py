@@ -55,7 +55,7 @@ def snapshot_safety(raft: Raft) -> Finding:
             snapshots.taken[case],
         )
         name, what = raft.name(position), f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
-        at, shows, why = -1, "", f"but no process that it had heard of knew entry {index} to be committed"
+        at, shows, why = -1, "", f"but no process that it had heard from knew entry {index} to be committed"
         if anomaly == "snapshot-goes-back":
             at, reached = int(progress.at[case]), progress.reached[case]
             shows = f"applies entry {reached}" if progress.applied[case] else f"commits up to {raft.commit[at]}"
@@ -70,7 +70,7 @@ def snapshot_safety(raft: Raft) -> Finding:
             other = np.flatnonzero(
                 (snapshots.index == index) & (snapshots.state >= 0) & (snapshots.state != snapshots.state[case])
             )[0]
-            at, shows = int(snapshots.at[other]), f"has another state after entry {index}"
+            at, shows = int(snapshots.at[other]), f"has a different state after entry {index}"
             why = f"but {raft.name(at)} {shows}"
         return raft.violation(
             anomaly, f"{name} {'took' if taken else 'installed'} {what}, {why}.",
@@ -84,7 +84,7 @@ def snapshot_safety(raft: Raft) -> Finding:
         snapshots,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "whether its entries were committed before is not recorded"),
+        Statement(Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"),
         certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
         rests_on=() if snapshots.taken.all() else raft.logs.past.rests_on,
     )

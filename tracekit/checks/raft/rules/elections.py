@@ -35,7 +35,7 @@ def term_monotonic(raft: Raft) -> Finding:
         return raft.violation(
             "term-decreased",
             f"{name} went back from term {old[at]} to term {term[at]}{' at its restart' if again else ''}. "
-            "A term only grows, and survives a restart.",
+            "A term must never decrease, even across a restart.",
             [(at - 1, f"in term {old[at]}"), (at, f"{'restarts ' if again else ''}in term {term[at]}")],
             facts={"process": name, "from": old[at], "to": term[at], "restart": again},
         )
@@ -74,7 +74,7 @@ def election_safety(raft: Raft) -> Finding:
         examined=len(known),
         certain=known.stated,
         undecided=unstated,
-        why=Statement(Why.FIELD_MISSING, "in which term it leads is not recorded (raft.term)"),
+        why=Statement(Why.FIELD_MISSING, "the term that it leads is not recorded (raft.term)"),
     )
 
 
@@ -104,7 +104,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
         events[1:1] = [(at, raft.text(at)) for at in restarts[:1] if at != second]
         return raft.violation(
             "two-votes-in-term",
-            f"{name} voted for {listed(candidates)} in term {term}. A process has one vote in a term.{forgot}",
+            f"{name} voted for {listed(candidates)} in term {term}. A server may vote only once per term.{forgot}",
             events,
             facts={"process": name, "term": term, "candidates": candidates, "restarted": len(restarts) > 0},
         )
@@ -121,7 +121,9 @@ def leader_quorum(raft: Raft) -> Finding:
     """5.2: a candidate wins an election if it receives votes from a majority of the servers for the same term."""
     won = raft.leaders[raft.leaders.won].by("term")
     if len(raft.leaders) and not len(won):
-        return Finding(0, reasons=(Statement(Why.EVENTS_MISSING, "every leader already led when its recording began"),))
+        return Finding(
+            0, reasons=(Statement(Why.EVENTS_MISSING, "every leader was already leading when its log began"),)
+        )
     votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
     voted = raft.past_votes.who_did(won, votes, "voter", "term", process="candidate")
     voted = unless(may_have_voted(raft, won), voted)
@@ -132,7 +134,7 @@ def leader_quorum(raft: Raft) -> Finding:
         at, term, group = won.at[case], won.term[case], raft.voters.at(won.at[case])
         voters = [v for v in group.members if voted[case, v] == YES]
         name, names = raft.name(at), [raft.names[v] for v in voters]
-        elected = f"with the votes of {listed(names)} only" if names else "without any vote"
+        elected = f"with votes only from {listed(names)}" if names else "without any votes"
         given = (raft.votes.term == term) & (raft.votes.candidate == won.process[case])
         given &= isin(raft.votes.voter, voters) & (raft.votes.at != at)
         return raft.violation(
@@ -144,5 +146,5 @@ def leader_quorum(raft: Raft) -> Finding:
             missing=f"another server votes for {name} in term {term}" if len(names) + 1 == group.needed else "",
         )  # fmt: skip
 
-    why = Statement(Why.EVENTS_MISSING, "who voted is not recorded")
+    why = Statement(Why.EVENTS_MISSING, "the votes are not recorded")
     return raft.by_quorum(won, voted, raft.past_votes, describe, why, method="votes before each election")

@@ -29,11 +29,17 @@ class Change(IntEnum):
 
 
 UNSAFE_CHANGES = {
-    "change-before-last-committed": "before the last change (entry {}) was committed. Only one may be under way.",
-    "configurations-apart": "in one step. A majority of the old voters and one of the new voters need not have a "
-    "process in common, so both could decide.",
-    "change-before-own-term-committed": "before an entry of its own term was committed. It may not know of another "
-    "leader's change, and the two majorities need not have a process in common.",
+    "change-before-last-committed": (
+        "before the last change (entry {}) was committed. Only one change may be in progress at a time."
+    ),
+    "configurations-apart": (
+        "in one step. A majority of the old voters and a majority of the new voters need not overlap, so each could "
+        "decide on its own."
+    ),
+    "change-before-own-term-committed": (
+        "before an entry of its own term was committed. It may not know about another leader's change, and the two "
+        "majorities need not overlap."
+    ),
 }
 """The ways in which a change of voters can break the rules, and why each is unsafe."""
 
@@ -76,7 +82,7 @@ def configuration_change(raft: Raft) -> Finding:
         changes,
         answers,
         describe,
-        Statement(Why.EVENTS_MISSING, "the configuration before it, or what was committed, is not recorded"),
+        Statement(Why.EVENTS_MISSING, "the previous configuration or the commit index is not recorded"),
     )
 
 
@@ -108,9 +114,12 @@ def configuration_in_use(raft: Raft) -> Finding:
         wanted = voters.text(voters.of(np.array([node]), raft.process[[at]])[0])
         used, index = voters.text(voters.used[at - 1]), int(raft.logs.index_of(np.array([max(node, 0)]))[0])
         did = f"won the election of term {term}" if at in won else f"committed up to entry {raft.commit[at]}"
-        but = f"the latest configuration in its log is {wanted} (entry {index}). A process uses that one at once."
+        but = (
+            f"the latest configuration in its log is {wanted} (entry {index}). A server must use its latest "
+            "configuration immediately."
+        )
         if late:
-            but = "it did not know that one to be committed, or had applied a later one."
+            but = "it did not know that this configuration was committed, or had applied a later one."
         return raft.violation(
             "wrong-configuration-in-use",
             f"{name} {did} with the voters {used}, but {but}",
@@ -120,7 +129,7 @@ def configuration_in_use(raft: Raft) -> Finding:
             facts={"process": name, "term": term, "used": used, "in_log": wanted, "index": index},
         )  # fmt: skip
 
-    unstated = "" if stated else ", nor when a new one is used (raft.effective)"
+    unstated = "" if stated else ", nor is when a new one takes effect (raft.effective)"
     return every(
         decisions,
         answers,

@@ -40,10 +40,10 @@ def leader_append_only(raft: Raft) -> Finding:
         return raft.violation(
             "leader-rewrote-log",
             f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while it led term {term}. "
-            "A leader only appends.",
+            "A leader may only append.",
             [*((p, f"leads term {term}") for p in raft.took_lead(at)),
              *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
-             (at, f"replaces it by {new}" if new else "removes it")],
+             (at, f"replaces it with {new}" if new else "removes it")],
             facts={"leader": name, "term": term, "index": index},
         )  # fmt: skip
 
@@ -65,7 +65,7 @@ def leader_append_only(raft: Raft) -> Finding:
     )
 
 
-@raft_rule("raft.truncate-on-conflict", "log change", LOG, method="entries removed, against those stored instead")
+@raft_rule("raft.truncate-on-conflict", "log change", LOG, method="removed entries against their replacements")
 def truncate_on_conflict(raft: Raft) -> Finding:
     """Figure 2, AppendEntries, receiver 3: if an existing entry conflicts with a new one (same index but different
     terms), delete the existing entry and all that follow it."""
@@ -85,8 +85,8 @@ def truncate_on_conflict(raft: Raft) -> Finding:
         removed = f"{what} and {count(others, 'more entry')}" if others > 0 else what
         return raft.violation(
             "removed-without-conflict",
-            f"{name} removed {removed}, although it was sent no entry that conflicts. "
-            "Only a conflict lets a process remove entries.",
+            f"{name} removed {removed}, although it was sent no conflicting entry. "
+            "A server may remove entries only on a conflict.",
             [*((p, f"stores {what}") for p in logs.stored(old, raft.process[at])), (at, raft.text(at))],
             facts={"process": name, "index": index, "removed": others + 1, "term": raft.term[at]},
         )
@@ -111,11 +111,11 @@ def log_matching(raft: Raft) -> Finding:
         how, words = "different commands in", [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
         if which == "previous_term":
             how = "different entries before"
-            words = [f"after an entry of term {term}" if term else "as the first" for term in pair.previous_term]
+            words = [f"after an entry of term {term}" if term else "as the first entry" for term in pair.previous_term]
         return raft.violation(
             "same-entry-different-command" if which == "command" else "same-entry-different-prefix",
             f"{both(names)} had {how} entry {index} of term {term}. "
-            "Entries with the same index and term must be the same, and so must all before them.",
+            "Entries with the same index and term must be the same, and so must all earlier entries.",
             [(at, f"stores entry {index} of term {term}, {text}") for at, text in zip(pair.at, words, strict=True)],
             facts={"index": index, "term": term, "processes": names},
             rivals=pair.at,
@@ -160,14 +160,15 @@ def commit_index_monotonic(raft: Raft) -> Finding:
         describe,
         Statement(
             Why.EVENTS_MISSING,
-            "the commit index fell, but the process may have restarted (raft.init or raft.restart whenever it starts)",
+            "the commit index fell, but the process may have restarted (record raft.init or raft.restart at every "
+            "start)",
         ),
         certain=went_on,
         examined=int((judged & (new != old)).sum() + ((old < 0) & (new > 0)).sum()) if judged.any() else 0,
     )
 
 
-@raft_rule("raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the commit index before")
+@raft_rule("raft.commit-stability", "log entry", COMMIT, LOG, method="log changes against the previous commit index")
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs, changes = raft.logs, raft.logs.changes
@@ -222,5 +223,5 @@ def commit_quorum(raft: Raft) -> Finding:
             facts={"leader": name, "term": term, "index": index, "stored_on": names, "needed": group.needed},
         )
 
-    why = Statement(Why.EVENTS_MISSING, "what too many voters had stored by then is not recorded")
+    why = Statement(Why.EVENTS_MISSING, "the logs of too many voters are not recorded at that point")
     return raft.by_quorum(commits, stored, raft.logs.past, describe, why, method="entries stored before each commit")

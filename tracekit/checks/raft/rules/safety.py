@@ -50,8 +50,8 @@ def vote_up_to_date(raft: Raft) -> Finding:
         last = raft.since(logs.last_index, own[case])
         return raft.violation(
             "vote-for-stale-candidate",
-            f"{voter} voted for {candidate} in term {of}, although its own log is more up to date: it {ends(*mine)}, "
-            f"{candidate}'s {ends(*theirs)}. Such a leader may lack committed entries.",
+            f"{voter} voted for {candidate} in term {of}, although its own log is more up to date. Its log "
+            f"{ends(*mine)}, and {candidate}'s {ends(*theirs)}. Such a leader may lack committed entries.",
             [*[(last, f"its log {ends(*mine)}")] * int(last != at),
              *[(shown, f"its log {ends(*theirs)}")] * int(shown != at),
              (at, f"votes for {candidate} in term {of}, whose log {ends(*theirs)}")],
@@ -61,7 +61,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
 
     why = Statement(
         Why.FIELD_MISSING,
-        "how the log of the voter or of the candidate ended is not recorded (raft.last_index, raft.last_term)",
+        "the last log entry of the voter or the candidate is not recorded (raft.last_index, raft.last_term)",
     )
     return every(votes, answer(~behind, known & (granted | steady)), describe, why)
 
@@ -94,8 +94,8 @@ def commit_current_term(raft: Raft) -> Finding:
             events[max((p for p in events if p != at), key=lambda p: raft.rows[p])] += f": {listed(holders)} have it"
         return raft.violation(
             "older-term-committed-by-counting",
-            f"{name}, leader of term {term}, committed {what} by counting copies. "
-            "A leader may commit by counting only entries of its own term.",
+            f"{name}, leader of term {term}, committed {what} by counting replicas. "
+            "Only entries of the leader's own term may be committed that way.",
             [*events.items(), *((p, f"leads term {term}") for p in raft.took_lead(at)), (at, f"commits {what}")],
             facts={"leader": name, "term": term, "index": index, "entry_term": old[case], "stored_on": holders},
             damage=damage_of(raft, at, entry),
@@ -146,7 +146,7 @@ def leader_completeness(raft: Raft) -> Finding:
         describe,
         Statement(
             Why.EVENTS_MISSING,
-            "the leader's log is not recorded, or not all of it (raft.log_from, or raft.last_index and raft.last_term)",
+            "the leader's log is not fully recorded (raft.log_from, or raft.last_index and raft.last_term)",
         ),
         reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),)
         if full
@@ -177,7 +177,7 @@ def state_machine_safety(raft: Raft) -> Finding:
         return raft.violation(
             f"different-entries-{did}",
             f"{both(names)} {did} different entries at index {index}, one {texts[0]} and one {texts[1]}. "
-            "All processes must apply the same entry there.",
+            "All servers must apply the same entry there.",
             [(at, f"{does} entry {index} {text}") for at, text in zip(pair.at, texts, strict=True)],
             facts={"index": index, "processes": names},
             rivals=pair.at,
@@ -191,5 +191,5 @@ def state_machine_safety(raft: Raft) -> Finding:
         or raft.merely_counts("raft.apply_digest", "raft.apply_index"),
         unit=f"{'applied' if applied else 'committed'} entry",
         method="entries applied, by index" if applied
-        else "committed entries, by index, since no applications can be compared",
+        else "committed entries, by index, since no applied entries can be compared",
     )  # fmt: skip

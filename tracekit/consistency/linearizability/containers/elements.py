@@ -25,8 +25,8 @@ REMOVING = frozenset({"dequeue", "pop", "poll"})
 
 
 ANOMALIES = {
-    "never-inserted": "no recorded operation put it in",
-    "removed-before-inserted": "{insert} put it in only later",
+    "never-inserted": "no recorded operation inserted it",
+    "removed-before-inserted": "{insert} did not insert it until later",
     "removed-twice": "{remove} had already {removed}",
     "seen-after-removal": "{remove} had already {removed}",
 }
@@ -182,7 +182,7 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
     others = {name: int(slot[element]) for name, slot in slots.items() if element >= 0 and slot[element] >= 0}
     who = {name: history.who(of[other]) for name, other in others.items()}
     acknowledged = "remove" in others and history.call(of[others["remove"]]) == "ack"
-    removed = "acknowledged it" if acknowledged else "taken it out"
+    removed = "acknowledged it" if acknowledged else "removed it"
     text = f"{history.did(of[entry])}, but {ANOMALIES[anomaly].format(**who, removed=removed)}."
     return broken_by(elements.subhistories, anomaly, text, {*others.values(), entry}, breaks=entry)
 
@@ -253,7 +253,7 @@ def describe_blocked(
         several = (elements.insert[v], elements.first[v], elements.last[v], elements.remove[v])
         core |= {int(e) for e in several if e >= 0}
     names = [elements.name(v) for v in covering]
-    there = "was in it all the time" if len(names) == 1 else "were in it in turn, without a gap"
+    there = "was in it the whole time" if len(names) == 1 else "kept it occupied the whole time"
     text = f"{what} {listed(names if len(names) <= 4 else [*names[:3], f'{len(names) - 3} more'])} {there}."
     return broken_by(
         elements.subhistories, anomaly, text, core, breaks=entry, ties=ties, facts={"elements": names[:100]}
@@ -283,7 +283,7 @@ def check_empty_responses(elements: Elements, broken: dict[int, Broken]) -> Int3
             names = [elements.name(v) for v in lost]
             which = listed(names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"])
             many = which if len(names) == 1 else f"{len(names)} elements"
-            text = f"{what} {many} had gone in and never came out{'' if len(names) == 1 else f': {which}'}."
+            text = f"{what} {many} had been inserted and never removed{'' if len(names) == 1 else f': {which}'}."
             core = {e for v in lost[:3] for e in (int(elements.insert[v]), elements.entered_by(v))} | {entry}
             facts = {"elements": names[:100]}
             broken[key] = broken_by(subhistories, "empty-while-occupied", text, core, breaks=entry, facts=facts)

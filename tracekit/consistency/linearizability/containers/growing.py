@@ -137,12 +137,12 @@ class _Growing:
             did = "added" if self.add.get(member) == shown[0] else "found"
             text = f"{who} read {place} without {member}, which {history.who(of[shown[0]])} had already {did}"
         else:
-            text, shown = f"{who} read {place} as it cannot have been between the other reads", others[-2:]
+            text, shown = f"{who} read a state of {place} that contradicts the other reads", others[-2:]
             for other in others:
                 if (here := returned - self.members[other]) and (there := self.members[other] - returned):
                     mine, theirs = min(here), min(there)
-                    text, shown = f"{who} read {place} with {mine} and without {theirs}", [other]
-                    text += f", {history.who(of[other])} the other way round"
+                    text, shown = f"{who} read {place} with {mine} but without {theirs}", [other]
+                    text += f", and {history.who(of[other])} read the opposite"
         ties: list[Tie] = [(of[e], of[read], BEFORE) for e in shown if self.end[e] < self.start[read]]
         return history.violation(
             "no-linearization", f"{text}.", of[read], of[shown].tolist(), ties, history.facts(of[read])

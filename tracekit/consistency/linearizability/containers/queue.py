@@ -73,13 +73,13 @@ def _describe_cycle(elements: Elements, key: int, cycle: tuple[int, ...], ties: 
     sentences = []
     for (before, after), one, other, w in zip(ties, names, (*names[1:], names[0]), (*cycle[1:], cycle[0]), strict=True):
         if after == elements.insert[w]:
-            sentences.append(f"{one} went in before {other}")
+            sentences.append(f"{one} was enqueued before {other}")
         else:
             sentences.append(
-                f"{one} was at the head before {other}" if after >= 0 else f"{one} came out and {other} never did"
+                f"{one} was at the head before {other}" if after >= 0 else f"{one} was dequeued and {other} never was"
             )
         assert after < 0 or line.end[before] < line.start[after]
-    text = f"First in, first out is broken in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
+    text = f"FIFO order is violated in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
     shown = [(before, after, BEFORE) for before, after in ties if after >= 0]
     facts = {"elements": names}
     return broken_by(elements.subhistories, "out-of-order", text, core, ties=shown, facts=facts)

@@ -178,9 +178,7 @@ def _contradiction(g: _Members, member: int, has_add: bool, inside: Int64) -> Br
     slots = (g.add, g.remove, g.found_first, g.found_last, g.missed_last)
     core = {int(slot[member]) for slot in slots if slot[member] >= 0} | set(inside[:1].tolist())
     if g.remove[member] >= 0:
-        text = (
-            f"{value} was added to {where} once and removed once, but no moments for the two fit all answers about it."
-        )
+        text = f"{value} was added to {where} once and removed once, but no timing of the two explains every response."
     elif g.found_first[member] >= 0 and line.end[g.found_first[member]] < line.start[g.add[member]]:
         text = f"{value} was found in {where} before it was added."
     else:

@@ -96,8 +96,8 @@ def _no_bottom(elements: Elements, members: Int64, left: int, right: int) -> Bro
     names = [elements.name(v) for v in covering]
     several = names if len(names) <= 4 else [*names[:3], f"{len(names) - 3} more"]
     text = (
-        f"Last in, first out is broken in {elements.subhistories.name(key)}: {listed(several)} were in it "
-        f"together, but none can have lain under the others: {'; '.join(reasons[:4])}."
+        f"LIFO order is violated in {elements.subhistories.name(key)}. {listed(several)} were in it "
+        f"together, but none can have been at the bottom: {'; '.join(reasons[:4])}."
     )
     return broken_by(elements.subhistories, "out-of-order", text, core, ties=ties, facts={"elements": names[:100]})
 

@@ -29,7 +29,7 @@ STEPS_PER_VISIT = 5
 MAX_BACKUP = 4096
 """How many events the sweep can back up."""
 
-ADVICE = "put every value in only once: then nothing has to be searched, but for peeks in a stack"
+ADVICE = "insert each value only once, which avoids the search except for peeks at a stack"
 
 
 class Sweep:
@@ -146,7 +146,7 @@ class Sweep:
         """The violation for an operation that no order explains."""
         did = self.subhistories.history.did(self.subhistories.actions.operation[entry])
         describe_alternatives, beside = self.describe_alternatives(configurations)
-        text = f"{did}, but {either(describe_alternatives)}, in every order that fits the other answers."
+        text = f"{did}, but {either(describe_alternatives)} in every order that explains the other responses."
         inserted = [e for e in self.entries if self.given[e] == self.answer[entry] != ABSENT]
         core = dict.fromkeys([e for e in inserted if self.start[e] <= self.end[entry]][-2:])
         done = sum(completion for _, completion, _ in self.events[:place])

@@ -57,7 +57,7 @@ def decide(subhistories: Subhistories, budget: Budget, memory: int = MEMORY, sca
         widest, peak = max((one.widest for one in done), default=0), max((one.peak for one in done), default=1)
         rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided)) if done else subhistories
     last = _search(rest, budget, memory, scale, total)
-    method = f"search ({_why(subhistories)}; {max(widest, last.widest)} open at once)"
+    method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
     return findings | Findings(
         last.broken,
         last.undecided,
@@ -169,7 +169,7 @@ def _describe_stuck(subhistories: Subhistories, stuck: Stuck, scale: int, budget
         why = f"{history.object_name(operation)} was {either(possible)} by then"
     else:
         why = either([values.refusal(state, int(a.argument[stuck.entry])) for state in stuck.values[:50]])
-    orders = ", in every order that fits the other answers" if stuck.open or len(possible) > 1 else ""
+    orders = " in every order that explains the other responses" if stuck.open or len(possible) > 1 else ""
     text = f"{history.did(operation)}, but {why}{orders}."
     facts = history.facts(operation) | {
         f"possible_{'values' if a.calls is None else 'states'}": possible[:20],

@@ -273,7 +273,7 @@ class Sweep:
 
     def _advance(self, budget: Budget, scale: int) -> tuple[int, Statement | None]:
         if self.too_wide:
-            why = f"{self.progress[layout.SLOTS]:,} operations open at once are too many"
+            why = f"the search cannot handle {self.progress[layout.SLOTS]:,} operations that are pending at once"
             return layout.OVERFLOW, Statement(Why.UNSUPPORTED, why)
         while True:
             # Interpreted steps are slow, so short turns let a hard search switch to the compiled kernel early.
