@@ -102,8 +102,8 @@ def test_the_culprit_is_the_event_that_was_wrong(name: str, text: str) -> None:
 @pytest.mark.parametrize(
     ("name", "sentence"),
     [
-        ("pbft-too-many-byzantine", "2 of 4 replicas are Byzantine; PBFT tolerates 1."),
-        ("generals-two-of-six", "2 of 6 generals are traitors; oral messages tolerate 1."),
+        ("pbft-too-many-byzantine", "2 of 4 replicas are Byzantine, but PBFT tolerates 1."),
+        ("generals-two-of-six", "2 of 6 generals are traitors, but the oral-message algorithm tolerates 1."),
         ("three-phase-commit-split", "The network was partitioned, which three-phase-commit does not tolerate."),
         ("pbft-execute-early", ""),
     ],

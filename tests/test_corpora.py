@@ -174,7 +174,7 @@ def test_a_real_etcd_cluster_as_one_execution() -> None:
     for check in ("raft.election-safety", "raft.log-matching", "raft.state-machine-safety", "consistency.linearizable"):
         assert found[check].required and found[check].verdict is Verdict.HOLDS
     assert "548" in found["consistency.linearizable"].remark
-    assert "order of revisions" in found["consistency.linearizable"].method
+    assert "revision order" in found["consistency.linearizable"].method
     assert [(f["from"], f["to"]) for f in found["timing.failover"].facts["failovers"]] == [("n1", "n2"), ("n2", "n1")]
 
 

@@ -121,7 +121,7 @@ def test_clients_without_messages_may_have_asked_any_side() -> None:
         nemesis fault stop-partition  index=5
     """
     result = measure(recording(text))
-    assert result.remark == ("1 partition: 1 of 1 request got no answer (first: c1:2): availability was given up")
+    assert result.remark == ("during 1 partition, 1 of 1 request got no response (first: c1:2), so the system gave up availability")
     assert result.facts["longest"][0]["sides"][0]["processes"] is None
 
 
@@ -133,4 +133,4 @@ def test_a_failed_compare_and_set_is_an_answer() -> None:
         c1 fail  index=2 f=cas value="[1,2]"
         nemesis fault fault.heal  index=3
     """
-    assert "the only request was answered" in measure(recording(text)).remark
+    assert "the only request got a response" in measure(recording(text)).remark

@@ -110,7 +110,7 @@ def test_without_a_bound_nothing_is_judged_and_all_is_measured() -> None:
     assert found.verdict is Verdict.NOT_APPLICABLE
     assert found.facts["receives stamped before their sends"] == 1
     assert found.facts["bounds"][0]["offset_ns at equal rates"] == [None, -7]
-    assert found.remark == "clocks differ by at least 7 ns, at constant rates"
+    assert found.remark == "clock skew of at least 7 ns, no clock jumps detected"
 
 
 def test_a_bound_makes_the_check_count() -> None:
@@ -143,7 +143,7 @@ def test_clocks_that_were_stepped_are_located() -> None:
     found = run(rows)
     facts = found.facts
     assert facts["pairs that no linear clocks explain"] == 1
-    assert "those of a and b jump or change their rates between" in found.remark
+    assert "the clocks of a and b jumped or changed rate between" in found.remark
     begin, end = facts["bounds"][0]["not linear from, to, ns"]
     assert 9_500 <= begin <= 10_000 <= end <= 10_500, "and when"
     first, last = (int(event.split(":")[1]) // 2 for event in facts["bounds"][0]["not linear between"])

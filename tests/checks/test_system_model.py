@@ -25,7 +25,7 @@ def remark(trace: Trace) -> str:
         (("run n=4 f=1 network=sync\nnemesis fault fault.byzantine fault.process=n1\nnemesis fault fault.byzantine "
          "fault.process=n2"), "synchronous network; 2 of 4 processes were Byzantine; the protocol tolerates 1"),
         (("run n=3\nnemesis fault fault.send-omission fault.process=n1 index=0\nn1 crash index=1\nn2 crash index=2\n"
-         "n1 restart index=3"), "2 of 3 processes crashed (at most 2 at one time) and 1 omitted messages"),
+         "n1 restart index=3"), "2 of 3 processes crashed (at most 2 at a time) and 1 omitted messages"),
         (("n1 send ping message=1 peer=n2 true_time_ns=1\nn2 receive ping message=1 peer=n1 true_time_ns=2\n"
          "n2 crash true_time_ns=3"), "synchronous (by its delays) network; 1 of 2 processes crashed"),
     ],

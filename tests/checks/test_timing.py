@@ -85,7 +85,7 @@ def test_clocks_of_unknown_skew_judge_nothing() -> None:
         {**{k: v for k, v in r.items() if k != "true_time_ns"}, "time_ns": r["true_time_ns"]} for r in message(1, 0, 50)
     ]
     found = run(rows, bounds={"delay_ns": 20})
-    assert found.verdict is Verdict.UNKNOWN and "nobody declared how far the clocks" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "the clock skew between its sender and its receiver is not declared" in found.reasons[0]
     assert run(rows, bounds={"delay_ns": 20, "skew_ns": 30}).verdict is Verdict.HOLDS
     assert run(rows, bounds={"delay_ns": 20, "skew_ns": 29}).verdict is Verdict.VIOLATED
     assert run(rows, bounds={"delay_ns": 20}, clocks={"a": "host", "b": "host"}).verdict is Verdict.VIOLATED
@@ -113,7 +113,7 @@ def test_what_would_do_is_measured() -> None:
     later = [row for k in range(20, 60) for row in message(k, 100 * k, 100 * k + 10)]
     facts = run(early + later).facts
     assert (facts["fits"], facts["bound, ns"], facts["from, ns"]) == ("partial synchrony", 10, 2_000)
-    assert run(early + later).remark == "every delay at most 10 ns from 2 µs into the run on"
+    assert run(early + later).remark == "after the first 2 µs, every message arrived within 10 ns"
     assert run(early[:20] + later[:20]).facts["fits"] == "synchrony", "too few messages to tell"
     facts = run(later).facts
     assert (facts["fits"], facts["bound, ns"], facts["from, ns"]) == ("synchrony", 10, 2_000)
@@ -126,7 +126,7 @@ def test_clocks_by_which_all_arrives_before_it_is_sent_tell_no_bound() -> None:
         {"process": "a", "kind": "send", "message": 1, "time_ns": 90},
         {"process": "b", "kind": "receive", "message": 1, "time_ns": 20},
     ])  # fmt: skip
-    assert "every message arrived before it was sent" in run(rows).remark
+    assert "every message is stamped as received before it was sent" in run(rows).remark
 
 
 def test_hints_are_hints() -> None:
@@ -136,10 +136,10 @@ def test_hints_are_hints() -> None:
     rows += [*message(4, 30, 35), *message(1, 40, None, **{"raft.message_term": 2})]
     hints = run(rows).facts["hints"]
     assert "b may have missed 2 messages sent to it while it was up" in hints
-    assert any("uses a message id again with other contents (first: a:4)" in hint for hint in hints)
+    assert any("uses the same message id with different contents (first: a:4)" in hint for hint in hints)
     twice = [{"process": "a", "kind": "internal", "seq": 0, "x.n": n, "true_time_ns": 0} for n in (1, 2)]
     twice += [{**row, "seq": 9} for row in message(1, 0, 5)]
-    assert "equivocation: 1 event uses a place again with other contents (first: a:0)" in run(twice).facts["hints"]
+    assert "equivocation: 1 event uses the same place with different contents (first: a:0)" in run(twice).facts["hints"]
     assert "guess: equivocation" in run(twice).remark, "seen without looking into facts"
 
 
@@ -149,7 +149,7 @@ def test_without_times_hints_remain_and_a_bound_is_not_judged() -> None:
     found = run(rows)
     assert (
         found.verdict is Verdict.NOT_APPLICABLE
-        and "uses a message id again with other contents (first: a:1)" in found.remark
+        and "uses the same message id with different contents (first: a:1)" in found.remark
     )
     for bounds in ({"delay_ns": 5}, {"skew_ns": 5}):
         result = analyze(built(rows, bounds=bounds))

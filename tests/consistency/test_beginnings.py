@@ -119,7 +119,7 @@ def test_first_reads_that_differ_leave_it_open_with_the_way_out() -> None:
 
 def test_a_value_of_a_failed_write_is_no_beginning() -> None:
     found = judge(trace_of([Op("write", 2, None, "fail", 0, 1), Op("read", None, 2, "ok", 2, 3)], clock="index"))
-    assert found.verdict is Verdict.VIOLATED and "answered as failed" in found.violations[0].summary
+    assert found.verdict is Verdict.VIOLATED and "write of 2 had failed" in found.violations[0].summary
 
 
 def test_sessions_begin_as_well() -> None:

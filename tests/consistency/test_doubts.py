@@ -82,7 +82,7 @@ def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: P
     assert judged(tmp_path, of("a", rows), [*of("b", rows), CLOSED]).verdict is Verdict.UNKNOWN
     later = {"process": "s", "seq": 0, "kind": "receive", "message": 1, "peer": "a", "time_ns": 35}
     found = judged(tmp_path, [*rows, later, CLOSED])
-    assert found.verdict is Verdict.UNKNOWN and "the log of a lacks the message" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "the log of a lacks the send of the message" in found.reasons[0]
 
 
 @pytest.mark.parametrize("order", [None, "time_ns", "index"])

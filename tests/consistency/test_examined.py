@@ -51,7 +51,7 @@ def test_a_vacuous_guarantee_passes_only_as_part_of_a_stronger_model(everything:
 @pytest.mark.parametrize(
     ("calls", "asked", "says"),
     [
-        ([("a", "put", "x", 1, 0, 9), ("a", "get", "x", 1, 2, 3)], "read-your-writes", "another one open"),
+        ([("a", "put", "x", 1, 0, 9), ("a", "get", "x", 1, 2, 3)], "read-your-writes", "another one pending"),
         ([("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)], "read-your-writes", "model of this run is stack"),
         ([("a", "push", "x", 1, 0, 1), ("a", "pop", "x", 1, 2, 3)], "serializable", "model of this run is stack"),
         (WRITE_THEN_READ[:1], "monotonic-reads", "called only put"),

@@ -81,7 +81,7 @@ def test_what_fails_fails_above() -> None:
 
 def test_the_summary_names_strongest_and_weakest() -> None:
     result = analyze(history(*STALE), check=["consistency.linearizable", "consistency.sequential"])
-    assert result.ladder.startswith("sequential holds, linearizable fails: 1 violation")
+    assert result.ladder.startswith("sequential holds, but linearizable does not (1 violation)")
 
 
 def test_named_checks_are_run_even_where_they_are_implied() -> None:

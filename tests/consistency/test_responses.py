@@ -102,7 +102,7 @@ def test_a_response_to_another_call_is_reported(change: dict[str, str], op: int 
     for kind in ("invoke", "ok"):
         builder.add({"process": "b", "kind": kind, "f": "read", "key": "z"})
     found = tracekit.analyze(builder.build())["consistency.linearizable"]
-    assert found.verdict is Verdict.UNKNOWN and "another function or key" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "a different function or key" in found.reasons[0]
 
 
 @pytest.mark.parametrize(

@@ -129,7 +129,7 @@ def test_a_store_says_which_level_it_asked_for(recorded: str, required: list[str
     result = judge(tmp_path / "history.edn", SKEW)
     assert sorted(check.check.removeprefix("isolation.") for check in result.required) == required
     assert result.exit_code == code
-    assert ("--expect names another" in " ".join(str(result).split())) == (required == ["strict-serializable"])
+    assert ("change it with --expect" in " ".join(str(result).split())) == (required == ["strict-serializable"])
     assert judge(tmp_path / "history.edn", SKEW, expect="serializable").exit_code == 1
 
 

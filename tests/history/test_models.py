@@ -22,8 +22,8 @@ def test_options_are_parsed() -> None:
 @pytest.mark.parametrize(
     ("text", "says", "wants"),
     [
-        ("cas-registr", "no model is named cas-registr", "cas-register"),
-        ("", "no model is named (nothing)", "register"),
+        ("cas-registr", "unknown model cas-registr", "cas-register"),
+        ("", "unknown model (nothing)", "register"),
         ("kv:nil=maybe", "the model kv has no option nil=maybe", "nil=initial or nil=any"),
         ("kv:x=1", "the model kv has no option x=1", "fail=ignored"),
     ],

@@ -115,7 +115,7 @@ def test_second_completions_are_problems_and_no_operations() -> None:
         (
             ("time_ns",),
             Run(clocks={"a": "x", "b": "y"}),
-            "real time: 2 clocks without a bound between them (declared)",
+            "real time: 2 clocks with unbounded skew (declared)",
             False,
         ),
         (("time_ns",), Run(bounds={"skew_ns": 5}), "real time: clocks that differ by at most 5 ns (declared)", False),
@@ -204,7 +204,7 @@ def test_every_completion_is_counted() -> None:
     assert orphans == int((operations.invoke < 0).sum())
 
 
-@pytest.mark.parametrize(("column", "words"), [("time_ns", "by time_ns"), ("index", "by index")])
+@pytest.mark.parametrize(("column", "words"), [("time_ns", "according to time_ns"), ("index", "by index")])
 def test_a_client_whose_clock_contradicts_its_order_is_in_doubt(column: str, words: str) -> None:
     """By the clock the write of 2 came first, by program order last: nothing follows from a read of 1."""
     builder = TraceBuilder()

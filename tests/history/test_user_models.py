@@ -67,8 +67,8 @@ def written(tmp_path: Path, text: str) -> str:
         ("raise ValueError('no')", "the file cannot be run: ValueError: no"),
         ("class M: init = 0", "M has no step function"),
         ("class M:\n def step(self, *a): return 0", "M has no init"),
-        ("class M:\n def __init__(self): 1/0", "M cannot be made: ZeroDivisionError"),
-        ("class M:\n init = []\n def step(self, *a): return 0", "the initial state has no hash: list"),
+        ("class M:\n def __init__(self): 1/0", "M cannot be instantiated: ZeroDivisionError"),
+        ("class M:\n init = []\n def step(self, *a): return 0", "the initial state is a list, which is not hashable"),
         ("import sys\nsys.exit(0)", "the file cannot be run: SystemExit"),
         (
             "class S:\n def __init__(self): self.x = []\nclass M:\n init = S()\n def step(self, *a): return 0",
@@ -85,24 +85,24 @@ def test_what_is_wrong_with_a_file_is_told(tmp_path: Path, text: str, says: str)
 def test_a_file_that_is_not_there_is_told() -> None:
     with pytest.raises(TracekitError, match="does not exist"):
         parse_model("/nowhere/mine.py:M")
-    with pytest.raises(TracekitError, match="which model of the file"):
+    with pytest.raises(TracekitError, match="the name of the model is missing"):
         parse_model(LEASE.rpartition(":")[0])
 
 
 @pytest.mark.parametrize(
     ("step", "says"),
     [
-        ("raise KeyError('k')", "step raises KeyError: 'k'"),
-        ("return {1: 2}", "step returns a dict, which has no hash"),
-        ("return state + 1", "a call that it names as an observer changes the state"),
-        ("raise SystemExit(0)", "step raises SystemExit"),
+        ("raise KeyError('k')", "step raised KeyError: 'k'"),
+        ("return {1: 2}", "step returned a dict, which has no hash"),
+        ("return state + 1", "a call that is declared an observer changed the state"),
+        ("raise SystemExit(0)", "step raised SystemExit"),
     ],
 )
 def test_a_step_that_fails_is_told_with_its_call(tmp_path: Path, step: str, says: str) -> None:
     text = f"class M:\n init = 0\n observers = ('go',)\n def step(self, state, f, argument, answer): {step}"
     with pytest.raises(TracekitError) as caught:
         judge(calls(("a", "go", 3, 4)), written(tmp_path, text))
-    assert says in caught.value.summary and "go(3) answered 4 in the state 0" in str(caught.value.found)
+    assert says in caught.value.summary and "go(3) returning 4 in the state 0" in str(caught.value.found)
 
 
 BOX = """class Box:
@@ -117,8 +117,8 @@ BY_VALUE = """ def __eq__(self, other): return self.value == other.value
     ("text", "says"),
     [
         (f"{BOX}{BY_VALUE}class M:\n init = Box()\n def step(self, state, *a): state.value += 1; return state",
-         "step changes the state that it is given"),
-        (f"{BOX}class M:\n init = None\n def step(self, state, *a): return Box(1)", "equals only itself"),
+         "step modified the state that it was given"),
+        (f"{BOX}class M:\n init = None\n def step(self, state, *a): return Box(1)", "is compared by identity"),
     ],
 )  # fmt: skip
 def test_states_that_may_change_are_refused(tmp_path: Path, text: str, says: str) -> None:
@@ -133,8 +133,8 @@ def test_a_step_without_end_spends_the_budget_and_no_more(tmp_path: Path, body: 
     text = f"class M:\n init = 0\n def step(self, state, f, argument, answer):\n  {body}"
     found = judge(calls(("a", "go", 3, 4), ("a", "go", 5, 6)), written(tmp_path, text), budget_s=0.2)
     assert found.verdict is Verdict.UNKNOWN and found.seconds < 5
-    assert "0.2 s budget ran out in go(3) answered 4 of the model, in the state 0" in found.reasons[0]
-    assert "1 operation is open" in found.reasons[0] and "1 event before it has an order" in found.reasons[0]
+    assert "0.2 s budget ran out in the model's step for go(3) returning 4, in the state 0" in found.reasons[0]
+    assert "1 operation is pending" in found.reasons[0] and "The only earlier event is linearizable" in found.reasons[0]
 
 
 def test_the_class_of_refusals_refuses_as_well(tmp_path: Path) -> None:
@@ -145,7 +145,7 @@ def test_the_class_of_refusals_refuses_as_well(tmp_path: Path) -> None:
 def test_code_that_a_trace_names_is_not_run(tmp_path: Path) -> None:
     name = written(tmp_path, "import pathlib\npathlib.Path(__file__).with_name('ran').touch()")
     found = judge(calls(("a", "read", None, 1), run=Run(model=name)))
-    assert found.verdict is Verdict.UNKNOWN and "code that a trace names is not run" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "tracekit does not run code that a trace names" in found.reasons[0]
     assert not (tmp_path / "ran").exists()
 
 

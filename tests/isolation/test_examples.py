@@ -88,7 +88,7 @@ def test_long_lists_are_shown_where_they_differ() -> None:
 
 def test_a_weak_level_that_fails_below_a_strong_one_says_why() -> None:
     result = analyze(history("a: w x 1; a: r x null"), expect="serializable", everything=True)
-    assert result and "unlike serializable, it includes the order of each client" in " ".join(render(result).split())
+    assert result and "unlike serializable, it requires each client" in " ".join(render(result).split())
 
 
 def test_what_is_required() -> None:

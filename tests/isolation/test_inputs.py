@@ -75,7 +75,7 @@ def test_a_scan_must_find_rows_that_nobody_changes() -> None:
 
 def test_too_many_scans_are_set_aside(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rewriting, "MAX_READS", 20)
-    assert "beyond the limit" in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
+    assert "exceed the limit" in judged("a: w x 1" + '; b: scan null ["x"]' * 30, "serializable").reasons[0]
 
 
 def test_scans_are_expanded_within_the_budget(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -78,10 +78,10 @@ def test_a_rule_gets_events_by_time_but_never_against_program_order() -> None:
         ("run n=2; a unlock", 0, "unknown", "not all 2 nodes"),
         ('run coverage={"a":{"start":false}}; a unlock', 0, "unknown", "start or end of a"),
         ("a lock time_ns=5; a unlock time_ns=1", 0, "unknown", "contradict"),
-        ("a send m message=1; a receive m message=2; a unlock", 0, "unknown", "what a:1 received"),
+        ("a send m message=1; a receive m message=2; a unlock", 0, "unknown", "the message received at a:1"),
         ("a send reply message=1; a receive request message=2; a unlock", 0, "violated", "a:2"),
         ("a locks", 0, "unknown", "the run has locks"),
-        ("", 0, "unknown", "no event fits"),
+        ("", 0, "unknown", "no event matches"),
     ],
 )
 def test_verdicts(run: str, skew: int, verdict: str, words: str) -> None:
@@ -112,7 +112,7 @@ def test_missing_fields_and_missing_events() -> None:
     def small(events):
         yield from (Broken("too large", event, certain=event.size > 9) for event in events if event.size > 1)
 
-    assert judge(small, "a e x.sise=3").reasons == ("size is not recorded at a:0 (x.sise is)",)
+    assert judge(small, "a e x.sise=3").reasons == ("size is not recorded at a:0 (did you mean x.sise?)",)
     assert "x.size or y.size" in judge(small, "a e x.size=3 y.size=1").reasons[0]
     assert judge(small, "a e seq=5 size=3").verdict == "unknown"
     assert judge(small, "a e seq=5 size=10").verdict == "violated"
@@ -137,13 +137,13 @@ def test_code_that_never_ends_is_stopped(monkeypatch: pytest.MonkeyPatch) -> Non
             yield from ()
 
     monkeypatch.setattr(verdicts, "GRACE_S", 0)
-    assert "loop for ever" in judge(endless, "a e", budget=0.01).reasons[0]
+    assert "have an infinite loop" in judge(endless, "a e", budget=0.01).reasons[0]
 
 
 @pytest.mark.parametrize(
     ("body", "words"),
     [
-        (lambda self, event: None, "which is no state"),
+        (lambda self, event: None, "which is not a state"),
         (lambda self, event: self.but(tabel={}), "tabel is no variable"),
         (lambda self, event: self.table.update(a=1), "a state never changes"),
         (lambda self, event: setattr(self, "table", {}), "a state never changes"),

@@ -138,8 +138,8 @@ def test_what_is_said() -> None:
     (violation,) = result.violations
     assert violation.anomaly == "receive-not-after-send"
     assert violation.summary == (
-        "The Lamport time of b:0 is 5, should be at least 6. It must be greater than that of its send, but each of the "
-        "2 sends that may be its own has at least 5 (a:0)."
+        "The Lamport time of b:0 is 5, but should be at least 6. It must be greater than that of its send, but each of the "
+        "2 possible sends has at least 5 (a:0)."
     )
     assert [e.event for e in violation.events] == ["a:0", "b:0"]
     assert (violation.facts["recorded"], violation.facts["expected"]) == (5, "at least 6")
@@ -149,13 +149,13 @@ def test_what_is_said() -> None:
         "with no possible send by their timestamps": 1,
         "with several possible sends": 1,
     }
-    assert result.remark == "3 receives without ids: 0 can belong to one send, 1 to several"
+    assert result.remark == "3 receives without ids: 0 with one possible send, 1 with several"
 
 
 def test_sends_that_may_be_missing_excuse_it() -> None:
     result = run(PING, Run(coverage={"a": {"start": False, "end": True}}))
     assert result.verdict is Verdict.UNKNOWN
-    assert "as at b:0: it is stamped no later than each send that fits, but the start or end of a" in result.reasons[0]
+    assert "(first: b:0): its timestamp is not greater than that of any matching send, but the start or end of a" in result.reasons[0]
 
 
 def test_exact_amounts_name_the_send() -> None:

@@ -149,11 +149,11 @@ def test_counts_by_name_and_wrong_counts() -> None:
     assert Cut.whole(hb).consistent and Cut.past(hb, [1]) == Cut.of(hb, [1, 1, 0, 0])
     assert Cut.of(hb, [1, 0, 0, 0]) <= Cut.of(hb, [1, 1, 0, 0]) and hash(Cut.whole(hb)) == hash(Cut.whole(hb))
     for wrong in ([9, 0, 0, 0], [-1, 0, 0, 0], [0]):
-        with pytest.raises(ValueError, match="one count a process"):
+        with pytest.raises(ValueError, match="one count per process"):
             Cut.of(hb, wrong)
-    with pytest.raises(ValueError, match="no process has the name A: a, b, c, d"):
+    with pytest.raises(ValueError, match="there is no process named A; the processes are a, b, c, d"):
         Cut.of(hb, {"A": 1})
-    with pytest.raises(ValueError, match="no process has the name A"):
+    with pytest.raises(ValueError, match="there is no process named A"):
         rollback_line(hb, np.array([0]), failed=["A"])
     assert repr(Cut.of(hb, [1, 0, 0, 0])) == "<Cut {'a': 1, 'b': 0, 'c': 0, 'd': 0}>"
 

@@ -89,7 +89,7 @@ def test_nothing_is_matched_by_place_unless_declared() -> None:
     for channels in ({}, {"fifo": True}, {"reliable": True}):
         assert execution(PAIR, **channels).messages.send_of.tolist() == [-1, -1]
     found = execution(PAIR, fifo=True, reliable=True).happens_before
-    assert found.reason(0, 1) == "message matched by its place on the channel"
+    assert found.reason(0, 1) == "message matched by its position on the channel"
     assert "k-th" in found.words
 
 

@@ -304,7 +304,7 @@ def test_messages_that_cannot_be_told_apart_are_no_answer() -> None:
     assert found.answer is None and "a:1" in found.reason
     assert [end.value for end in extremes(unnamed, "in_flight()")] == [None, None]
     nowhere = messages(("a", "send", 1), ("b", "internal", None))
-    assert "do not say to whom they were sent" in possibly(nowhere, 'in_flight("a", "b") > 0').reason
+    assert "do not name their receiver" in possibly(nowhere, 'in_flight("a", "b") > 0').reason
     assert possibly(nowhere, "in_flight() > 0").answer and definitely(nowhere, "in_flight() < 0").answer is False
     clocks = [
         {"process": "a", "kind": "send", "vclock": [1]},
@@ -409,7 +409,7 @@ def test_the_time_is_asked_between_conjunctions() -> None:
 def test_windows_that_are_none() -> None:
     execution = messages(("a", "send", 1), ("b", "receive", 1))
     hb = execution.happens_before
-    with pytest.raises(ValueError, match="first below the second"):
+    with pytest.raises(ValueError, match="first contained in the second"):
         possibly(execution, "in_flight() > 0", within=(Cut.whole(hb), Cut.of(hb, {})))
     torn = (Cut.of(hb, {"b": 1}), Cut.of(hb, {"b": 1}))
     assert possibly(execution, "in_flight() > 0", within=torn).reason == "no consistent cut lies in the window"
@@ -431,7 +431,7 @@ def test_clocks_exclude_what_messages_allow() -> None:
     execution = at_times(("a", 1, 0), ("a", 0, 10), ("b", 1, 16), ("b", 0, 30))
     found = possibly(execution, ONE_EACH, skew_ns=5_000_000)
     assert found.answer is False and found.cut is None and found.asynchronous is not None
-    assert found.reason == "possible only if the clocks are wrong: clocks within 5 ms (time_ns) rule it out"
+    assert found.reason == "possible only if the clocks are wrong, since clocks within 5 ms (time_ns) rule it out"
     assert possibly(execution, ONE_EACH, skew_ns=6_000_000).answer, "up to the skew the order is open"
     assert possibly(execution, ONE_EACH).answer
     assert definitely(execution, 'x.n["a"] == 0 and x.n["b"] == 1', skew_ns=5_000_000).answer
@@ -441,7 +441,7 @@ def test_clocks_exclude_what_messages_allow() -> None:
 def test_clocks_that_cannot_be_believed() -> None:
     back = at_times(("a", 1, 5), ("a", 0, 4), ("b", 1, 16))
     found = possibly(back, ONE_EACH, skew_ns=10**9)
-    assert found.answer is None and found.reason == "time_ns goes back at a:1, once at a"
+    assert found.answer is None and found.reason == "time_ns goes backward at a:1 (once at a)"
     untimed = Execution(trace_of([{"process": p, "kind": "internal", "x.n": 1} for p in "ab"]))
     assert "no clock readings" in possibly(untimed, ONE_EACH, skew_ns=0).reason
     assert extremes(untimed, "sum(x.n)", skew_ns=0)[0].reason == "the trace has no clock readings (time_ns)"
@@ -452,7 +452,7 @@ def test_clocks_that_cannot_be_believed() -> None:
     found = possibly(Execution(trace_of(rows)), ONE_EACH, skew_ns=5_000_000)
     assert found.answer is None
     assert found.reason == (
-        "time_ns contradicts the messages by more than 5 ms: a:0 happened before b:0, and its clock shows 10 ms more"
+        "time_ns contradicts the messages by more than 5 ms: a:0 happened before b:0, but is stamped 10 ms later"
     )
     assert possibly(Execution(trace_of(rows)), ONE_EACH, skew_ns=10_000_000).answer
 

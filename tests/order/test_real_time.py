@@ -114,7 +114,7 @@ def test_wrong_clocks_make_no_violation_of_linearizability() -> None:
     assert judge("consistency.linearizable", CORRECT).verdict is Verdict.HOLDS
     result = judge("consistency.linearizable", [event for event in CORRECT if event.get("message") != 2])
     assert result.verdict is Verdict.UNKNOWN
-    assert "messages show that they differ" in result.reasons[0] and "--skew" in result.tried[0]
+    assert "messages show clock skew" in result.reasons[0] and "--skew" in result.tried[0]
     assert judge("consistency.linearizable", CORRECT, skew="2us").verdict is Verdict.HOLDS
 
 

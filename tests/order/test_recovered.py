@@ -244,7 +244,7 @@ def test_several_senders_words_and_reasons() -> None:
     assert sorted(hb.edges().sources.tolist()) == [0, 1]
     assert hb.reason(0, 2) == hb.reason(1, 2) == CAUSAL
     assert hb.reason(0, 3) == "happens before" and hb.reason(0, 1) == "concurrent"
-    assert "2 orderings between processes recovered; 1 of 2 receives taught nothing new" in hb.words
+    assert "2 orderings between processes recovered; 1 of 2 receives added no new information" in hb.words
     assert hb.to_networkx().edges["b:0", "c:0"]["reason"] == CAUSAL
 
 

@@ -266,7 +266,7 @@ def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     settings = {"byzantine": "equivocate", "faulty": "f+1"}
     result = analyze(PROTOCOL.simulate(Simulation(4, 1, faults=(), operations=6, settings=settings), None))
     assert "pbft.agreement" in {check.check for check in result.checks if check.verdict is Verdict.VIOLATED}
-    assert result.broken_assumptions == ("2 of 4 replicas are Byzantine; PBFT tolerates 1.",)
+    assert result.broken_assumptions == ("2 of 4 replicas are Byzantine, but PBFT tolerates 1.",)
     assert {violation.broken_assumption for violation in result.violations} == set(result.broken_assumptions)
 
 

@@ -119,7 +119,7 @@ def figure8() -> tuple[Result, Execution]:
     )
     violation = Violation(
         "older-term-committed-by-counting",
-        "n1, leader of term 4, committed entry 2 of term 2 by counting copies. A leader may commit by counting only "
+        "n1, leader of term 4, committed entry 2 of term 2 by counting replicas. Only "
         "entries of its own term.",
         witness,
         edges,

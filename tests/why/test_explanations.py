@@ -175,7 +175,7 @@ def test_sentences_about_sessions_are_true(model: str) -> None:
                     assert source < write < this and calls[write][1:] == ("w", calls[this][2])
                     if model.startswith(("sequential", "causal")):
                         before_source = "ordered before" in m[2]
-                        if "causal chain" in m[2]:
+                        if "causally between" in m[2]:
                             assert not (source in past[write] and write in past[this])
                         else:
                             assert source not in past[write] if before_source else write not in past[this]

@@ -58,7 +58,7 @@ class Contents(Watches):
 
     @cached_property
     def value_left(self) -> Int64:
-        """For each write or watch event, what it says that the key held afterwards."""
+        """For each write or watch event, what it says that the key held afterward."""
         f = self.texts("f", lambda f: {"write": 0, "put": 0, "cas": 1}.get(f, -1))
         plain = np.where(self.present("value"), self.coded("value"), DELETED)
         written = np.select([f == 0, f == 1], [plain, self.values("value", partial(self._code, of_cas=True))], UNKNOWN)

@@ -44,7 +44,7 @@ class Transactions(Facts):
 
 @immutable
 class Links(Facts):
-    """Neighbours in a log: `zxid` at position `at` directly follows `previous` at position `before`."""
+    """Neighbors in a log: `zxid` at position `at` directly follows `previous` at position `before`."""
 
     zxid: Int64
     before: Int64

@@ -195,7 +195,7 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
     first = int(reads[0])
     same = (sessions.key == sessions.key[first]) & (sessions.value == sessions.value[first]) & sessions.write
     read, times = sessions.operation[first], int(same.sum())
-    written = f"{times} times" if times > 1 else "and is also the initial value"
+    written = "twice" if times == 2 else f"{times} times" if times > 1 else "and is also the initial value"
     return Statement(
         Why.AMBIGUOUS,
         f"it is unclear which write {count(len(reads), 'read')} saw, because {history.answer(read)} was written to "

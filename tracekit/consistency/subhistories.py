@@ -22,7 +22,7 @@ from tracekit.history.operations import NEVER, Outcome
 
 @immutable
 class Subhistories:
-    """The operations of a history, labelled with the object that each acts on.
+    """The operations of a history, labeled with the object that each acts on.
 
     Attributes
     ----------

@@ -379,7 +379,7 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
         return overlaps
     order = order_by(process, begun)
     p, b, a = process[order], begun[order], answered[order]
-    # Any overlap also shows between neighbours, so the loop visits only the processes where it does.
+    # Any overlap also shows between neighbors, so the loop visits only the processes where it does.
     neighbour = np.zeros(n, np.bool_)
     neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
     for code in unique(p[neighbour]):
@@ -404,7 +404,7 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
         return early
     order = order_by(process, seq)
     process, begun, finished = process[order], begun[order], finished[order]
-    # Any contradiction also shows between neighbours, so the loop visits only the clients where it does.
+    # Any contradiction also shows between neighbors, so the loop visits only the clients where it does.
     clients = unique(process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))])
     if len(clients):
         clients = difference(clients, operations.process[overlapping(trace, operations)])

@@ -111,7 +111,7 @@ def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
 
 
 def _length_mask(graph: Graph) -> Bool:
-    """Which edges count towards a cycle's length.
+    """Which edges count toward a cycle's length.
 
     A stretch of real time counts once. Session edges are free, unless real time could replace the detour through them.
     """

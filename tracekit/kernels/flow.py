@@ -3,6 +3,8 @@
 See Dinic, "Algorithm for Solution of a Problem of Maximum Flow in Networks with Power Estimation", Soviet Math. Doklady
 11, 1970. The arcs of node v are ``starts[v]:starts[v + 1]``. For each arc, `heads` is its target, `twin` its reverse
 and `room` its residual capacity. `supply` and `demand` are what each node can still send and take.
+
+SciPy's maximum flow cannot be interrupted when the budget runs out, and takes only 31-bit capacities.
 """
 
 from __future__ import annotations

@@ -126,7 +126,7 @@ def reachability(
 ) -> int:
     """Whether a path leads from each source to its target. Returns the steps taken, and stops after about `limit`.
 
-    A sweep carries one bit for each of several neighbouring sources, and only as far as their last target. So close
+    A sweep carries one bit for each of several neighboring sources, and only as far as their last target. So close
     pairs are cheap, and all pairs take O(n e / BITS).
 
     order: a topological order. source, target: positions in it, sorted by source.
@@ -162,7 +162,7 @@ def shortest_paths(
 ) -> tuple[int, int]:
     """For each (source, target) pair, a path with the fewest edges that count; empty if there is none.
 
-    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backwards. Returns the number of pairs done
+    Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backward. Returns the number of pairs done
     and the steps taken. It stops after about `limit` steps, or if another path might not fit. O(n + e) per pair.
     """
     n, size = len(first) - 1, len(head) + 2

@@ -257,7 +257,7 @@ def vector_rows(
 def frontier(
     last: int, sends: Int64, starts: Int64, process: Int32, index: Int64, last_receive: Int32, frontier_out: Int64
 ) -> None:
-    """Computes the vector of the event in row `last`, by following each message in its past backwards once.
+    """Computes the vector of the event in row `last`, by following each message in its past backward once.
 
     sends, starts: see `vector_rows`. frontier_out: shape (processes,), zero on entry.
     """

@@ -65,7 +65,7 @@ def chains(
 ) -> int:
     """Keeps each process's events whose vectors never decrease, and returns how many there are.
 
-    Of two neighbours that contradict each other, both are dropped, since either may be wrong. So at most twice as many
+    Of two neighbors that contradict each other, both are dropped, since either may be wrong. So at most twice as many
     events are dropped as have wrong clocks.
 
     rows: all rows in program order.

@@ -1,7 +1,7 @@
 """Your own rules and specifications: ``tracekit analyze --monitor file.py``, or ``analyze(run, monitors=[...])``.
 
 A `rule` looks at events and yields what is `Broken`. A `Specification` says what a protocol may do, and tracekit
-searches for a behaviour that explains the run. docs/guides/monitors.md shows both.
+searches for a behavior that explains the run. docs/guides/monitors.md shows both.
 """
 
 from tracekit.history.models import UNKNOWN

@@ -54,7 +54,7 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
 
 
 def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
-    """The events of a behaviour that ends in an event, each with the hidden actions just before it."""
+    """The events of a behavior that ends in an event, each with the hidden actions just before it."""
     steps: list[tuple[Event, list[str]]] = []
     while trail:
         trail, step = trail

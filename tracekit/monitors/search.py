@@ -1,4 +1,4 @@
-"""Trace validation: the search for a behaviour of a specification that explains the recorded events.
+"""Trace validation: the search for a behavior of a specification that explains the recorded events.
 
 The problem is that of Cirstea, Kuppe, Loillier & Merz 2024. A configuration is a cut of the run together with a state.
 The search is depth-first over events, so a correct run costs about one action per event. Between two events it is
@@ -28,7 +28,7 @@ HIDDEN = -1
 
 Action = Callable[..., Any]
 Trail = tuple["Trail", Event | str] | None
-"""A behaviour as a list linked backwards, of events and names of hidden actions."""
+"""A behavior as a list linked backward, of events and names of hidden actions."""
 
 
 class Refusal(NamedTuple):
@@ -67,7 +67,7 @@ class Search:
         self._waiting = 0
 
     def run(self, specification: type[Specification]) -> bool | None:
-        """Whether some behaviour explains all events; None if the budget is spent before that is known."""
+        """Whether some behavior explains all events; None if the budget is spent before that is known."""
         if self.schedule.finished(self.schedule.start):
             return True
         for state in self._states(specification.initial, specification()):

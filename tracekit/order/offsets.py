@@ -39,7 +39,7 @@ class Offsets:
         return np.where(first == second, 0, self.ahead[self.place[first], self.place[second]])
 
     def corrections(self, among: Int64) -> tuple[Int64, int] | None:
-        """What to subtract from the readings of some processes, and how far those may still differ afterwards.
+        """What to subtract from the readings of some processes, and how far those may still differ afterward.
 
         The corrected readings contradict no message. Returns None unless every pair is bounded in both directions.
         """

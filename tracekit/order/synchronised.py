@@ -112,7 +112,7 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     """The combined order, or the reason why there is none. O(n + receives p log n).
 
     The column is ``true_time_ns`` if the skew is 0 and that is recorded, else ``time_ns``. Events without a reading are
-    ordered by their neighbours.
+    ordered by their neighbors.
     """
     trace = order.trace
     clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"

@@ -123,7 +123,7 @@ class _Network:
         return held if isinstance(held, str) else np.append(held, True)[node]
 
     def _gains_nothing(self) -> bool:
-        """Whether each event's gain is cancelled by the events that send to it, so that the empty cut is heaviest.
+        """Whether each event's gain is canceled by the events that send to it, so that the empty cut is heaviest.
 
         This is the case for the minimum of messages in flight, where few events could be merged.
         """

@@ -303,7 +303,7 @@ class DeclaredWhole:
             return _missing("no events are recorded for its process")
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
-            hint = "if they are, declare it with `coverage` in tracekit.run"
+            hint = "if the log is complete, declare that with `coverage` in tracekit.run"
             return _missing(f"the start or end of {name} may not be recorded ({hint})")
         jumps = self.gaps.rows_after_gap[self.trace.process[self.gaps.rows_after_gap] == process]
         if len(jumps):

@@ -33,7 +33,7 @@ class Table:
     ) -> None:
         """Adds what the event `at` says to a cell. With ``wrong=False`` the event does not mark the cell.
 
-        value: the value that the text is about. Texts about the same value get the same colour.
+        value: the value that the text is about. Texts about the same value get the same color.
         """
         short = str(text) if len(str(text)) <= MAX_TEXT else f"{str(text)[:MAX_TEXT]}..."
         if value is not None:

@@ -12,7 +12,7 @@ from tracekit.trace.schema import Field
 
 @immutable_value
 class Phase:
-    """A number that all processes advance together, such as a term. Diagrams colour each process's lane by it.
+    """A number that all processes advance together, such as a term. Diagrams color each process's lane by it.
 
     Attributes
     ----------

@@ -1,4 +1,4 @@
-"""Distributed snapshots: recorded states of processes and channels, markers (Chandy & Lamport), colours (Lai & Yang).
+"""Distributed snapshots: recorded states of processes and channels, markers (Chandy & Lamport), colors (Lai & Yang).
 
 Messages whose names begin with ``snapshot.`` belong to the algorithm that takes the snapshot; all other messages belong
 to the computation that is recorded.

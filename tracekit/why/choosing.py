@@ -36,7 +36,7 @@ LEVELS = tuple(ladder.in_turn(name for name in ladder.RELATED if name.startswith
 def explain(
     execution: Execution, result: Result, rows: Iterable[int], thorough: bool = False
 ) -> dict[int, Explanation]:
-    """Explains some events of a run that was analysed whole, by row. Work on one key or model is shared among them.
+    """Explains some events of a run that was analyzed whole, by row. Work on one key or model is shared among them.
 
     An invocation gets the same explanation as its completion.
 

@@ -101,7 +101,7 @@ def test_a_coordinator_that_forgot_its_decision() -> None:
     lost = [{**row, "process": "a"} for row in (CRASH, RESTART)]
     (violation,) = judge("irrevocable", [*VOTED, COMMIT, *lost, ABORT]).violations
     assert [e.event for e in violation.events] == ["a:3", "a:4", "a:6"]
-    assert "It failed in between (a:4) and forgot." in violation.summary
+    assert "It failed in between (a:4) and lost its state." in violation.summary
 
 
 def test_one_process_that_decides_both_disagrees_with_nobody() -> None:
@@ -220,7 +220,7 @@ class TestPreCommit:
     def test_the_sentence_for_a_coordinator_that_is_uncertain_itself(self) -> None:
         rows = [*VOTED, at("b", "pre_commit", committable=True), *message("b", "a", 8, "state_response"), COMMIT]
         (violation,) = judge("pre-commit", rows, shown=True).violations
-        assert violation.summary.startswith("a committed t while it was uncertain itself.")
+        assert violation.summary.startswith("a committed t while it was still uncertain.")
 
 
 class TestBlocking:
@@ -259,7 +259,7 @@ def without(rows: list[Row], *fields: str) -> list[Row]:
     ("name", "rows", "words"),
     [
         ("agreement", without(RIGHT, "commit.decision"), "commit.decision is not recorded"),
-        ("irrevocable", without(RIGHT, "commit.txn"), "stands without commit.txn"),
+        ("irrevocable", without(RIGHT, "commit.txn"), "has no commit.txn"),
         ("one-vote", without(RIGHT, "commit.vote"), "commit.vote is not recorded"),
         ("validity", without(RIGHT, "commit.vote"), "commit.vote is not recorded"),
         ("validity", [BEGIN, *message("a", "b", 1, "vote_request"), COMMIT], "the vote of b may be missing"),
@@ -268,11 +268,11 @@ def without(rows: list[Row], *fields: str) -> list[Row]:
         ("agreement", [at("b", "decide", decision=True), *without(RIGHT, "commit.decision")], "but as bool"),
         ("pre-commit", [*without(READY, "commit.committable"), *without(PRE, "commit.committable"), COMMIT],
          "commit.committable is not recorded"),
-        ("pre-commit", [*READY, COMMIT, *without(PRE, "message")], "cannot be judged"),
+        ("pre-commit", [*READY, COMMIT, *without(PRE, "message")], "cannot be checked"),
         ("commit-when-possible", without([*VOTED, ABORT], "message", "peer"), "whether a knew the vote of b"),
         ("commit-when-possible", without([*VOTED, ABORT], "commit.participants"), "its participants are not recorded"),
         ("commit-when-possible", [*VOTED, at("b", "decision", "receive", message=3, peer="a", decision="abort")],
-         "who made this decision is not recorded"),
+         "the process that made this decision is not recorded"),
         ("termination", without(RIGHT, "commit.decision"), "commit.decision is not recorded"),
         ("validity", [{**BEGIN, "commit.participants": ["a", "b", "zoe"]}, *RIGHT[1:]], "zoe is not recorded"),
     ],
@@ -414,4 +414,4 @@ def test_transactions_of_another_type_are_not_told_apart(name: str) -> None:
     rows = [at("a", "decide", txn=1.5, decision="commit", vote="yes"), at("b", "decide", txn=1.5, decision="abort")]
     found = judge(name, rows)
     assert found.verdict is Verdict.UNKNOWN
-    assert any("commit.txn is not recorded" in reason for reason in found.reasons)
+    assert any("commit.txn is recorded as " in reason for reason in found.reasons)

@@ -126,7 +126,7 @@ def test_vector_mistakes_have_names(row: int, value: list[int], anomaly: str, at
     clocks = {"recorded clock": value, "expected clock": changed(row)[row]["vclock"]}
     assert set(first.facts) == {"rule", "component", "recorded", "expected", "at", "consequences", *clocks}
     assert {name: first.facts[name] for name in clocks} == clocks
-    assert first.summary.startswith(f"The vector clock of {at} is {value}, should be {clocks['expected clock']}. It ")
+    assert first.summary.startswith(f"The vector clock of {at} is {value}, but should be {clocks['expected clock']}. It ")
 
 
 def test_one_wrong_clock_is_told_where_it_arises_and_not_at_all_that_follows() -> None:
@@ -146,7 +146,7 @@ def test_a_recorder_whose_internal_events_do_not_tick_is_taken_at_its_convention
     for check in ("clock.lamport", "clock.vector"):
         found = run(rows, check)
         assert found.verdict is Verdict.HOLDS
-        assert "internal events do not tick (inferred: 5 of 5 keep the clock)" in found.method
+        assert "internal events do not tick (inferred: 5 of 5 leave the clock unchanged)" in found.method
 
 
 def test_events_without_timestamps_are_passed_over() -> None:

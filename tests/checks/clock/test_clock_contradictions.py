@@ -88,7 +88,7 @@ def test_two_events_that_know_of_each_other() -> None:
     found = judge([*rows, *TICKING])
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     violation = found.violations[0]
-    assert violation.anomaly == "knowledge-from-the-future" and "neither can have been first" in violation.summary
+    assert violation.anomaly == "knowledge-from-the-future" and "neither can have happened first" in violation.summary
     assert {e.event for e in violation.events} == {"a:0", "b:0"}
 
 
@@ -128,7 +128,7 @@ def test_what_follows_from_a_clock_that_fell_is_counted_with_it() -> None:
 def test_more_events_than_were_recorded_are_known() -> None:
     rows = [event("a", i, i + 1, 0) for i in range(3)] + [event("b", 0, 9, 1), event("b", 1, 9, 2)]
     found = judge(rows)
-    assert found.verdict is Verdict.UNKNOWN and "what it knows of others is right only if" in found.reasons[-1]
+    assert found.verdict is Verdict.UNKNOWN and "its counts of other processes are correct only if" in found.reasons[-1]
     assert judge(rows, OPEN_ENDED).verdict is Verdict.HOLDS
     untimed = [{"process": "a", "seq": i, "kind": "internal"} for i in range(3, 9)]
     assert judge([*rows, *untimed]).verdict is Verdict.HOLDS, "events without vectors may have ticked"

@@ -275,7 +275,7 @@ def test_a_convention_needs_a_clear_majority(values: tuple[int, ...], verdict: V
     found = run(stamps("a", *values), "clock.lamport")
     assert found.verdict is verdict
     assert ("undecided" in found.method) == (verdict is Verdict.UNKNOWN) == bool(found.reasons)
-    assert found.rests_on == (f"clocks: {found.method.removeprefix('local: previous event and send; ')}",)
+    assert found.rests_on == (f"clocks: {found.method.removeprefix('each event against its predecessor and its send; ')}",)
 
 
 def test_what_is_wrong_under_each_convention_is_told_of_undecided_ones() -> None:
@@ -309,7 +309,7 @@ def test_a_receive_without_a_known_send_knows_no_more_than_there_was() -> None:
     ]
     for said in (None, WHOLE):
         found = run(rows, "clock.vector", said)
-        assert found.verdict is Verdict.UNKNOWN and "what it knows of others is right only if" in found.reasons[-1]
+        assert found.verdict is Verdict.UNKNOWN and "its counts of other processes are correct only if" in found.reasons[-1]
 
 
 def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:
@@ -324,7 +324,7 @@ def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:
     assert run(rows, "clock.vector").verdict is Verdict.UNKNOWN, "four events of b may not be recorded"
     counted = [{**row, "lamport": stamp} for row, stamp in zip(rows, (1, 2, 3, 4, 4, 5), strict=True)]
     found = only(counted, "clock.vector", "knowledge-from-the-future", 3)
-    assert "received a message that knows 5 events of b, but there had been only 1" in found.violations[0].summary
+    assert "received a message that counts 5 events of b, but there had been only 1" in found.violations[0].summary
     early = [*rows[:3], {**rows[3], "vclock": [2, 5]}]
     assert run(early, "clock.vector").verdict is Verdict.UNKNOWN, "nor does it show that receives tick"
     only(early, "clock.vector", "knowledge-from-the-future", 3, WHOLE)
@@ -366,7 +366,7 @@ def test_all_are_counted_and_twenty_listed() -> None:
 def test_an_error_tells_its_source_its_rule_and_what_was_expected() -> None:
     rows = [{**r, "source": "a.log", "line": 10 + i} for i, r in enumerate(stamps("a", 1, 2, 3, 4, 5, 3))]
     assert run(rows, "clock.lamport").violations[0].facts == {
-        "rule": "a process's clock only grows", "recorded": 3, "expected": "at least 6",
+        "rule": "a process's clock never decreases", "recorded": 3, "expected": "at least 6",
         "at": "a.log:15", "consequences": 0,
     }  # fmt: skip
 

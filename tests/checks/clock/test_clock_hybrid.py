@@ -201,7 +201,7 @@ def test_a_single_reading_taken_later_is_an_error_only_on_a_clock_that_would_sho
         assert told(result) == [("behind-own-clock", "row 8")]
     else:
         assert result.verdict is Verdict.HOLDS
-        assert "at 1 events l is not time_ns" in result.method
+        assert "l differs from time_ns at 1, where it is not time_ns" in result.method
 
 
 def test_one_process_whose_readings_are_not_its_clocks() -> None:
@@ -304,7 +304,7 @@ class TestWhatIsSaid:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (91, 0), (92, 0)]))
         (violation,) = found.violations
         assert violation.summary == (
-            "The hybrid time of b:1 is (91, 0), should be at least (100, 2). Its send, a:1, has (100, 1)."
+            "The hybrid time of b:1 is (91, 0), but should be at least (100, 2). Its send, a:1, has (100, 1)."
         )
         assert [e.event for e in violation.events] == ["a:1", "b:1"]
         assert violation.facts == {
@@ -319,14 +319,14 @@ class TestWhatIsSaid:
     def test_too_little_to_tell_whether_receives_tick(self) -> None:
         found = run(stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (100, 1), (100, 2)]))
         assert found.verdict is Verdict.UNKNOWN
-        assert "stood still at 1 receive and advanced at 0" in found.reasons[0]
+        assert "did not advance at 1 receive but did at 0" in found.reasons[0]
 
     def test_events_with_half_a_timestamp(self) -> None:
         rows = stamped(with_seq(BASE), [(100, 0), (100, 1), (90, 0), (100, 2), (100, 3)])
         del rows[4]["hlc.logical"]
         found = run(rows)
         assert found.verdict is Verdict.UNKNOWN
-        assert found.reasons == ("1 events have one half of a timestamp (hlc.physical_ns or hlc.logical)",)
+        assert found.reasons == ("1 events have only half of a timestamp (hlc.physical_ns or hlc.logical)",)
 
     def test_one_half_is_not_recorded_at_all(self) -> None:
         rows = [{**row, "hlc.physical_ns": 5} for row in with_seq(BASE)]

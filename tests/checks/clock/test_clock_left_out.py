@@ -99,7 +99,7 @@ JUMP: list[Row] = [{"process": "a", "kind": "internal", "vclock": [own]} for own
 def test_a_jump_is_an_error_where_the_recording_is_declared_whole() -> None:
     found = run(JUMP, "clock.vector")
     assert found.verdict is Verdict.UNKNOWN
-    assert "as at a:3: its clock is right only if events before it were not recorded" in found.reasons[0]
+    assert "(first: a:3): its clock is correct only if earlier events are missing" in found.reasons[0]
     assert "`coverage`" in found.reasons[0], "what to do next"
     declared = run(JUMP, "clock.vector", WHOLE)
     assert [v.anomaly for v in declared.violations] == ["own-component-jumped"]

@@ -130,7 +130,7 @@ def test_a_key_may_be_lost_only_if_all_its_hosts_fail_at_once() -> None:
     assert keep("n1 dht.reset", "n2 dht.drop dht.key=k").verdict is Verdict.VIOLATED
     one_by_one = keep(gone[0], "n3 dht.store dht.key=k", gone[1], "n3 dht.drop dht.key=k")
     assert one_by_one.verdict is Verdict.VIOLATED
-    assert "although only n2 failed since its last copy was made" in one_by_one.violations[0].summary
+    assert "although only n2 failed since it was last replicated" in one_by_one.violations[0].summary
 
 
 def test_a_host_that_left_may_be_back_unless_the_ring_has_closed_without_it() -> None:

@@ -55,7 +55,7 @@ def test_concurrent_grants_are_judged_by_a_clock_or_not_at_all() -> None:
     rows = [grant("s", "a", 1), over("s", "a", 1), grant("t", "b", 2), over("t", "b", 2)]
     unknown = check(rows, "mutual-exclusion")
     assert unknown.verdict is Verdict.UNKNOWN
-    assert "neither messages nor a clock order it and t:0" in unknown.reasons[0]
+    assert "neither messages nor a clock order it relative to t:0" in unknown.reasons[0]
     assert check(in_order(rows), "mutual-exclusion").verdict is Verdict.HOLDS
     crossed = [rows[0], rows[2], rows[1], rows[3]]
     assert anomalies(check(in_order(crossed), "mutual-exclusion")) == ["held-by-two"]
@@ -173,7 +173,7 @@ def test_a_lease_on_true_time_with_clocks_that_drift() -> None:
     ]
     found = check(rows, "lease", bounds={"drift_ppm": 100_000})
     assert found.verdict is Verdict.UNKNOWN
-    assert "as at a:0: a may have given it back before b:0, since lock.leave is not recorded" in found.reasons[0]
+    assert "(first: a:0): a may have released it before b:0, because not every process records lock.leave" in found.reasons[0]
     rows += [
         {**hold("a", 3, 900, 100), "true_time_ns": 900 * MS},
         {**hold("a", 3, 901, name="leave"), "true_time_ns": 901 * MS},
@@ -280,11 +280,11 @@ def test_a_lock_that_seems_held_since_giving_back_is_not_recorded() -> None:
     rows = [grant("s", "a", 1), event("a", "leave", token=1), grant("s", "b", 2)]
     found = check(rows, "mutual-exclusion")
     assert found.verdict is Verdict.UNKNOWN
-    assert "a may have given it back before s:1, since lock.release is not recorded" in found.reasons[-1]
+    assert "a may have released it before s:1, because not every process records lock.release" in found.reasons[-1]
     rows = [hold("a", 1, 0, 100), *over_at_server(20), hold("b", 2, 30, 100)]
     found = check(rows, "lease")
     assert found.verdict is Verdict.UNKNOWN
-    assert "a may have given it back before b:0, since lock.leave is not recorded" in found.reasons[-1]
+    assert "a may have released it before b:0, because not every process records lock.leave" in found.reasons[-1]
 
 
 def over_at_server(at: int) -> list[Row]:
@@ -297,7 +297,7 @@ def test_events_that_do_not_say_which_lock_they_mean_among_those_that_do() -> No
     for name in ("mutual-exclusion", "owner-release", "fencing"):
         found = check(rows, name)
         assert found.verdict is Verdict.UNKNOWN
-        assert "some events name their lock (lock.name) and others do not, as s:1" in found.reasons[0]
+        assert "some events name their lock (lock.name) and others do not, such as s:1" in found.reasons[0]
     unnamed = check([grant("s", "a", 1), grant("s", "b", 2)], "mutual-exclusion")
     assert unnamed.rests_on[-1] == "one lock (assumed: lock.name is not recorded)"
 

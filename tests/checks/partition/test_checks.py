@@ -19,8 +19,8 @@ def test_a_record_that_another_consumer_got_is_not_lost() -> None:
     rows = [*BEGUN, row("c1", "deliver", offset=3)]
     (found,) = check(trace(rows), "durability").violations
     assert found.summary == (
-        "The record at offset 2 of t/0 is lost: it was acknowledged at w, but c1 went on from offset 1 to 3, and "
-        "nobody got it. Acknowledged records must be delivered."
+        "The record at offset 2 of t/0 is lost. It was acknowledged at w, but c1 jumped from offset 1 to 3, and "
+        "no consumer got it. Acknowledged records must be delivered."
     )
     assert verdict([*rows, row("c3", "deliver", offset=2)], "durability") is Verdict.HOLDS
 
@@ -29,7 +29,7 @@ def test_a_record_that_was_skipped_as_the_partition_changed_hands() -> None:
     """The new consumer may have been told to begin there; that nobody got the record is said."""
     over = [*BEGUN, row("c1", "revoke"), row("c2", "assign"), row("c2", "deliver", offset=3)]
     found = check(trace(over), "durability")
-    assert found.verdict is Verdict.UNKNOWN and "took the partition over" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "took over the partition" in found.reasons[0]
     assert verdict([*over, row("c3", "deliver", offset=2)], "durability") is Verdict.HOLDS
 
 
@@ -82,4 +82,4 @@ def test_work_after_a_revocation() -> None:
 def test_two_records_at_one_offset_need_no_order() -> None:
     rows = [*BEGUN, row("c3", "deliver", offset=2, record="x")]
     (found,) = check(trace(rows, indexed=False), "one-record").violations
-    assert found.summary.startswith("Two records are at offset 2 of t/0: b as w recorded it, and x as c3 did.")
+    assert found.summary.startswith("Two different records are at offset 2 of t/0: w recorded b, and c3 recorded x.")

@@ -94,9 +94,9 @@ def test_the_same_value_twice_is_no_conflict_and_instances_are_apart() -> None:
 def test_a_value_that_nobody_put_forward() -> None:
     rows = [*ACCEPTORS, SUBMIT, row("a", "accept", "send", ballot=1, value="z", message=1)]
     (found,) = check(trace_of(rows), "validity").violations
-    assert found.summary == "a used the value z, which nobody had put forward."
+    assert found.summary == "a used the value z, which nobody had submitted."
     assert check(trace_of(rows[3:]), "validity").verdict is Verdict.UNKNOWN, "its beginning may be missing"
-    assert check(trace_of(rows[4:]), "validity").reasons == ("no value put forward is recorded (paxos.submit)",)
+    assert check(trace_of(rows[4:]), "validity").reasons == ("no submitted value is recorded (paxos.submit)",)
 
 
 def test_a_value_put_forward_for_another_instance_is_not_enough() -> None:
@@ -295,7 +295,7 @@ def test_columns_of_other_types(name: str, value: Any) -> None:
 def test_instances_that_cannot_be_read_leave_everything_open() -> None:
     rows = [{**r, "paxos.instance": [i]} for i, r in enumerate(indexed(TWO_LEARNED))]
     for result in results(trace_of(rows)).values():
-        assert "paxos.instance is not recorded as string or int64" in result.reasons[0]
+        assert "paxos.instance is recorded as list<int64>, not as string or int64" in result.reasons[0]
 
 
 def test_a_proposer_need_not_record_its_own_steps() -> None:
@@ -364,7 +364,7 @@ def test_without_a_declared_number_of_acceptors_nobody_knows_what_a_majority_is(
     assert check(trace_of(rows, n=3), "value-choice").verdict is Verdict.VIOLATED
     found = check(trace_of(rows), "value-choice")
     assert found.verdict is Verdict.UNKNOWN
-    assert "how many acceptors there are is not recorded (paxos.acceptors, or n)" in found.reasons[0]
+    assert "the number of acceptors is not recorded (paxos.acceptors, or n)" in found.reasons[0]
 
 
 @pytest.mark.parametrize(
@@ -392,4 +392,4 @@ def test_a_value_learned_that_cannot_have_been_chosen_was_not_put_forward() -> N
     assert check(trace_of([SUBMIT, learned]), "validity").verdict is Verdict.UNKNOWN
     rows = [*ACCEPTORS, SUBMIT, learned, *(accepts(name, 1, "x") for name in "abc")]
     (found,) = check(trace_of(indexed(rows)), "validity").violations
-    assert found.summary == "b learned that y is chosen, a value that nobody had put forward."
+    assert found.summary == "b learned that y is chosen, a value that nobody had submitted."

@@ -107,7 +107,7 @@ def test_an_acceptor_that_records_no_promises_is_not_said_to_have_kept_them() ->
     part = blank(without(trace, left_out, False), "n1", "paxos.promised")
     found = checks()["paxos.promise-monotonic"].run(Execution(part), Options())
     assert found.verdict is Verdict.UNKNOWN
-    assert found.reasons == ("no promise of n1 is recorded, so it is not known whether what it accepted broke one",)
+    assert found.reasons == ("no promise of n1 is recorded, so it is not known whether it broke one",)
 
 
 def test_without_acceptances_nothing_binds_a_proposal() -> None:
@@ -118,4 +118,4 @@ def test_without_acceptances_nothing_binds_a_proposal() -> None:
         part = blank(part, process, "paxos.accepted_ballot")
     found = checks()["paxos.value-choice"].run(Execution(part), Options())
     assert found.verdict is Verdict.UNKNOWN
-    assert found.reasons == ("no acceptance is recorded, so nothing can be said to bind a proposal",)
+    assert found.reasons == ("no acceptance is recorded, so no proposal is known to be constrained",)

@@ -77,7 +77,7 @@ def test_fields_of_wrong_types_do_not_crash(name: str) -> None:
         })  # fmt: skip
     result = checks()[name].run(Execution(builder.build()), Options())
     assert result.verdict is Verdict.UNKNOWN
-    assert all("not recorded" in reason for reason in result.reasons)
+    assert all(", not as " in reason or "not recorded" in reason for reason in result.reasons)
 
 
 def test_figure_8() -> None:
@@ -97,8 +97,8 @@ def test_figure_8() -> None:
     result = events.check("commit-current-term")
     [violation] = result.violations
     assert violation.summary == (
-        "n1, leader of term 4, committed entry 1 of term 2 by counting copies. "
-        "A leader may commit by counting only entries of its own term."
+        "n1, leader of term 4, committed entry 1 of term 2 by counting replicas. "
+        "Only entries of the leader's own term may be committed that way."
     )
     assert [e.text for e in violation.events] == [
         "appends entry 1 of term 2", "stores entry 1 of term 2", "leads term 4",
@@ -224,7 +224,7 @@ def test_leader_without_quorum() -> None:
     events = Events(*FIVE)
     events.elect("n3", 6, "n1")
     result = events.check("leader-quorum")
-    assert "with the votes of n1 and n3 only; it needs 3 of 5" in result.violations[0].summary
+    assert "with votes only from n1 and n3; it needs 3 of 5" in result.violations[0].summary
 
 
 def test_a_vote_for_another_does_not_count_for_oneself() -> None:
@@ -268,7 +268,7 @@ def test_vote_for_a_stale_candidate() -> None:
     events("n3", "become_candidate", term=3, role="candidate", vote="n3", start=1, log=[A] * 5)
     events.message("n3", "n2", "request_vote", asked, term=3, vote="n3")
     result = events.check("vote-up-to-date")
-    assert "it ends with entry 2 of term 2, n3's ends with entry 5 of term 1" in result.violations[0].summary
+    assert "Its log ends with entry 2 of term 2, and n3's ends with entry 5 of term 1" in result.violations[0].summary
 
 
 def test_the_candidates_log_stands_in_for_its_request() -> None:
@@ -277,7 +277,7 @@ def test_the_candidates_log_stands_in_for_its_request() -> None:
     events("n1", "become_candidate", term=3, role="candidate", vote="n1", start=1, log=[A])
     events.message("n1", "n2", "request_vote", term=3, vote="n1")
     found = events.check("vote-up-to-date").violations[0]
-    assert "it ends with entry 2 of term 1, n1's ends with entry 1 of term 1" in found.summary
+    assert "Its log ends with entry 2 of term 1, and n1's ends with entry 1 of term 1" in found.summary
 
 
 def test_vote_without_logs_is_unknown() -> None:

@@ -107,7 +107,7 @@ def test_a_vote_recorded_without_its_term_is_one_in_the_term_of_the_request() ->
     assert events.check("one-vote-per-term").verdict is Verdict.HOLDS
     events.message("n1", "n2", "request_vote", ASKED | {"message_term": 2}, vote="n1")
     found = events.check("one-vote-per-term")
-    assert found.violations[0].summary == "n2 voted for n3 and n1 in term 2. A process has one vote in a term."
+    assert found.violations[0].summary == "n2 voted for n3 and n1 in term 2. A server may vote only once per term."
 
 
 def test_what_is_committed_by_a_process_whose_term_is_not_recorded_was_not_so_in_an_earlier_term() -> None:
@@ -161,7 +161,7 @@ def test_a_role_that_is_none_is_not_the_one_before() -> None:
     events("n1", "append_entries", log=[], start=2)
     found = events.check("leader-append-only")
     assert found.verdict is Verdict.UNKNOWN
-    assert "raft.role is 'StateFollower' at n1:6, which is none of follower, " in found.reasons[-1]
+    assert "raft.role is 'StateFollower' at n1:6, which is not one of follower, " in found.reasons[-1]
     assert events.check("term-monotonic").verdict is Verdict.HOLDS
     events = Events("n1")
     events("n1", "state", role="Leader", term=1)
@@ -216,7 +216,7 @@ def test_a_voter_that_applies_what_its_recorded_log_lacks_may_have_stored_it_in_
 def test_a_field_that_is_spelled_another_way_is_named() -> None:
     builder = TraceBuilder(("n1",))
     builder.add({"process": "n1", "kind": "internal", "name": "raft.become_leader", "raft.Term": 1})
-    assert check(builder.build(), "term-monotonic").reasons == ("raft.term is not recorded (raft.Term is)",)
+    assert check(builder.build(), "term-monotonic").reasons == ("raft.term is not recorded (did you mean raft.Term?)",)
 
 
 def test_indexes_from_zero_are_named() -> None:
@@ -227,4 +227,4 @@ def test_indexes_from_zero_are_named() -> None:
     for name in ("commit-current-term", "log-matching", "commit-stability"):
         found = events.check(name)
         assert found.verdict is Verdict.UNKNOWN
-        assert found.reasons[-1] == "raft.log_from is 0 at n1:5: the first entry has index 1"
+        assert found.reasons[-1] == "raft.log_from is 0 at n1:5, but the first entry has index 1"

@@ -103,18 +103,18 @@ def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
 def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
     early = [span(1, "client", 50, 90, service="a"), span(2, "server", 20, 40, 1, "b")]
     (remark,) = [c.remark for name, c in measured(tmp_path, early).items() if name == "clocks"]
-    assert remark == "1 call was received before being sent, so clocks differ: b from a by up to 30 ms"
+    assert remark == "1 call was received before being sent, which shows clock skew: b from a by up to 30 ms"
 
 
 def test_spans_without_ends_or_times(tmp_path: Path) -> None:
-    assert measured(tmp_path, [span(1, "server", 5, 0)])["time"].remark == "1 request, none with an end"
+    assert measured(tmp_path, [span(1, "server", 5, 0)])["time"].remark == "1 request, none of which finished"
 
 
 def test_work_that_outlasts_its_request_is_not_part_of_its_duration(tmp_path: Path) -> None:
     chain = [span(k, "internal", k, k + 1, k - 1) for k in range(1, 20)]
     trace = trace_of(tmp_path, [*chain, span(20, "internal", 20, 101, 19), span(21, "internal", 200, 200, trace=2)])
     (check,) = (check for check in analyze(trace).checks if check.check == "request.time")
-    assert check.remark.endswith("took 1 ms and started work that ended after 100 ms, 81 ms of it in a s20")
+    assert check.remark.endswith("took 1 ms and started work that finished after 100 ms, 81 ms of it in a s20")
     assert check.facts["p99_ns"] == 10**6
 
 
@@ -137,4 +137,4 @@ def test_many_services_are_all_counted(tmp_path: Path) -> None:
     servers = [span(k, "server", 200 - k, 300, 1, f"b{k}", failed=True) for k in range(2, 122)]
     found = measured(tmp_path, [span(1, "client", 200, 400), *servers])
     assert found["failures"].remark.endswith(", 117 others")
-    assert "differ: b121 from a by up to 121 ms" in found["clocks"].remark
+    assert "clock skew: b121 from a by up to 121 ms" in found["clocks"].remark

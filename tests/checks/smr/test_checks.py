@@ -36,7 +36,7 @@ def test_two_commands_at_one_index() -> None:
     (found,) = check(trace_of([apply("a", 1, "x"), apply("b", 1, "y")]), "slot-agreement").violations
     assert (
         found.summary
-        == "a and b applied different commands at index 1: x and y. All copies must apply the same command there."
+        == "a and b applied different commands at index 1: x and y. All replicas must apply the same command there."
     )
     (again,) = check(trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]),
                      "slot-agreement").violations  # fmt: skip
@@ -64,7 +64,7 @@ def test_a_restart_goes_on_from_the_state_that_it_recovered() -> None:
     unsaid = [*rows[:4], row("a", "raft.restart", "restart"), apply("a", 1), apply("a", 2)]
     found = check(trace_of(unsaid), "prefix")
     assert found.verdict is Verdict.HOLDS
-    assert found.rests_on == ("restarts: from the state before the first command applied then (assumed)",)
+    assert found.rests_on == ("a restarted replica resumes from the state just before the next command that it applies (assumed)",)
     assert check(trace_of([*rows[:4], apply("a", 1)]), "prefix").verdict is Verdict.HOLDS, "the restart is not recorded"
 
 
@@ -184,7 +184,7 @@ def test_machines_are_judged_each_for_itself() -> None:
 def test_of_which_machine_an_event_is_must_be_said_everywhere_or_nowhere() -> None:
     found = check(trace_of([apply("a", 1, machine="x"), apply("b", 1, "other")]), "slot-agreement")
     assert found.verdict is Verdict.UNKNOWN
-    assert "as b:0: which it means is not known" in found.reasons[0]
+    assert "and others, such as b:0, do not" in found.reasons[0]
 
 
 def test_machines_apart_are_the_same_as_one_at_a_time() -> None:

@@ -169,12 +169,12 @@ def test_several_initiators_are_allowed() -> None:
 @pytest.mark.parametrize(
     ("change", "words"),
     [
-        (lambda rows: without(rows, message=7, kind="send"), "no send is recorded"),
+        (lambda rows: without(rows, message=7, kind="send"), "without a recorded send"),
         (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.id"} for r in rows], "snapshot.id"),
         (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.channel_from"} for r in rows], "channel_from"),
         (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.messages"} for r in rows], "snapshot.messages"),
-        (lambda rows: [*rows, send("a", "b", 7)], "no send is recorded"),
-        (lambda rows: [{k: v for k, v in r.items() if (k, v) != ("message", 7)} for r in rows], "no send is recorded"),
+        (lambda rows: [*rows, send("a", "b", 7)], "without a recorded send"),
+        (lambda rows: [{k: v for k, v in r.items() if (k, v) != ("message", 7)} for r in rows], "without a recorded send"),
     ],
 )
 def test_what_is_not_recorded_leaves_it_unknown(change: Any, words: str) -> None:

@@ -111,10 +111,10 @@ def test_out_of_budget_it_is_unknown_and_says_where_it_stands() -> None:
     found = judge(trace_of(sessions), SC, budget_s=0.3)
     assert found.verdict is Verdict.UNKNOWN and found.facts["longest"] > 0
     [reason] = found.reasons
-    assert reason.startswith("the budget ended after ") and "(210 operations, 6 clients and 3 keys)" in reason
+    assert reason.startswith("the budget ran out after ") and "(210 operations, 6 clients and 3 keys)" in reason
     assert "none of these can come next: s" in reason
     assert {entry["key"] for entry in found.facts["stopped_at"]} <= set("xyz")
-    assert any("--budget" in way for way in found.tried) and any("distinct values" in way for way in found.tried)
+    assert any("--budget" in way for way in found.tried) and any("unique values" in way for way in found.tried)
 
 
 @examples(100)

@@ -54,14 +54,14 @@ def test_the_same_updates_and_another_state() -> None:
     found = strong(SAME_SET)
     assert found.verdict is Verdict.VIOLATED and found.violations_total == 1
     assert found.violations[0].summary == (
-        "a and b had the same 2 updates (u, v) delivered and are in different states: 1 and 2."
+        "a and b received the same 2 updates (u, v), but are in different states: 1 and 2."
     )
     assert [e.event for e in found.violations[0].events] == ["a:2", "b:2"]
 
 
 def test_a_merge_that_counts_repeats_is_seen_at_one_replica() -> None:
     found = strong([deliver("a", 1), state("a", 1), deliver("a", 1), state("a", 2)])
-    assert found.verdict is Verdict.VIOLATED and "at two moments" in found.violations[0].summary
+    assert found.verdict is Verdict.VIOLATED and "at two points" in found.violations[0].summary
 
 
 def test_states_of_other_sets_are_not_compared() -> None:
@@ -134,7 +134,7 @@ def test_replicas_that_never_agree() -> None:
     violation = found.violations[0]
     assert violation.anomaly == "replicas-differ" and violation.facts["laggards"] == ["s0"]
     assert violation.summary == (
-        "After the last write to key x the replicas still return different values: 1 (s0), 2 (s1, s2)."
+        "After the last write to key x, the replicas still return different values: 1 (s0), 2 (s1, s2)."
     )
     names = {e.event for e in violation.events}
     assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
@@ -154,12 +154,12 @@ def test_without_a_mark_or_final_reads_it_is_unknown() -> None:
     assert unmarked.verdict is Verdict.UNKNOWN and "not marked quiescent" in unmarked.reasons[0]
     assert "the last reads of 1 key differ so far" in unmarked.reasons[0]
     unread = ended("w(x1) r(x1) w(y1) | r(x1) r(x1)")
-    assert unread.verdict is Verdict.UNKNOWN and "1 of 2 written keys have no final reads" in unread.reasons[0]
+    assert unread.verdict is Verdict.UNKNOWN and "no final reads from two replicas for 1 of 2 written keys" in unread.reasons[0]
 
 
 def test_one_replica_that_was_read_says_nothing_of_the_others() -> None:
     alone = ended("w(x1) | r(x1) r(x1)")
-    assert alone.verdict is Verdict.UNKNOWN and "no final reads of two replicas" in alone.reasons[0]
+    assert alone.verdict is Verdict.UNKNOWN and "no final reads from two replicas" in alone.reasons[0]
     assert ended("w(x1) r(x1)").verdict is Verdict.HOLDS
     rows: list[Row] = []
     for key, f, server in (("x", "write", "n1"), ("y", "write", "n2"), ("x", "read", "n1"), ("y", "read", "n1")):

@@ -43,15 +43,15 @@ def test_a_stale_read_is_told_with_the_operations_that_matter() -> None:
     found = judge(trace_of(STALE, run=Run(clocks={"c0": "x", "c1": "x", "c2": "x"})), "register")
     [violation] = found.violations
     assert found.violations_total == 1 and violation.anomaly == "stale-read"
-    assert violation.summary == "c2 read 1 from the register, but c1 had already replaced it by 2."
+    assert violation.summary == "c2 read 1 from the register, but c1 had already replaced it with 2."
     assert [(e.event, e.text) for e in violation.events] == [
         ("c0:1", "writes 1 to the register"),
         ("c1:1", "writes 2 to the register"),
         ("c2:1", "reads 1 from the register"),
     ]
     assert {(e.start, e.end, e.reason) for e in violation.edges} == {
-        ("c1:1", "c2:1", "began after that had ended"),
-        ("c0:1", "c1:1", "began after that had ended"),
+        ("c1:1", "c2:1", "started after the other finished"),
+        ("c0:1", "c1:1", "started after the other finished"),
         ("c0:1", "c2:1", "read-from"),
     }
     assert found.method == "zones (unique values): 1 key"
@@ -64,14 +64,14 @@ def test_assumed_clocks_say_what_skew_would_excuse() -> None:
     assert judge(trace_of(STALE), "register", skew_ns=9).verdict is Verdict.VIOLATED
     excused = judge(trace_of(STALE), "register", skew_ns=10)
     assert excused.verdict is Verdict.HOLDS and excused.facts["linearizable_by_skew"] == [None]
-    assert "judged with a skew of 10 ns" in excused.rests_on[0] and violation.facts["linearizable_from_skew_ns"] == 10
+    assert "checked with a skew of 10 ns" in excused.rests_on[0] and violation.facts["linearizable_from_skew_ns"] == 10
     assert judge(trace_of(STALE, clock="index"), "register", skew_ns=10**6).verdict is Verdict.VIOLATED
 
 
 @pytest.mark.parametrize("ops", [STALE, STALE[:2]], ids=["stale", "fine"])
 def test_clocks_without_a_bound_decide_nothing(ops: list[Op]) -> None:
     found = judge(trace_of(ops, run=Run(clocks={"c0": "x", "c1": "y", "c2": "x"})), "register")
-    assert found.verdict is Verdict.UNKNOWN and "differ without a bound" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "clock skew has no bound" in found.reasons[0]
 
 
 @pytest.mark.parametrize(
@@ -85,13 +85,13 @@ def test_clocks_without_a_bound_decide_nothing(ops: list[Op]) -> None:
         (
             [read(1, 0, 1), write(1, 2, 3)],
             "read-before-write",
-            "c0 read 1 from the register, but c1 wrote it only later",
+            "c0 read 1 from the register, but c1 did not write it until later",
         ),
         ([write(1, 0, 1), read(None, 2, 3)], "stale-read", "c1 read nil from the register, but c0 had already written"),
         (
             [write(1, 0, 9), write(2, 0, 9), read(1, 10, 11), read(2, 12, 13), read(1, 14, 15)],
             "stale-read",
-            "c3 read 2 from the register, but c0 had already replaced it by 1",
+            "c3 read 2 from the register, but c0 had already replaced it with 1",
         ),
         ([write(1, 0, 1), write(1, 2, 3), read(2, 4, 5)], "unwritten-value", "no recorded operation wrote it"),
         (
@@ -102,7 +102,7 @@ def test_clocks_without_a_bound_decide_nothing(ops: list[Op]) -> None:
         (
             [write(1, 0, 1), Op("cas", [3, 2], None, "ok", 2, 3)],
             "no-linearization",
-            "c1 replaced 3 by 2 in the register, but",
+            "c1 replaced 3 with 2 in the register, but",
         ),
     ],
 )
@@ -208,7 +208,7 @@ def test_an_exhausted_budget_is_unknown_and_says_where() -> None:
     stopped = judge(trace_of(hard), "cas-register", budget_s=0.2)
     assert stopped.verdict in (Verdict.UNKNOWN, Verdict.VIOLATED)
     if stopped.verdict is Verdict.UNKNOWN:
-        assert "open at once" in stopped.reasons[0] and stopped.tried
+        assert "pending at once" in stopped.reasons[0] and stopped.tried
 
 
 def test_calls_of_no_model_decide_only_where_there_is_nothing_else() -> None:

@@ -156,7 +156,7 @@ def test_a_full_set_may_be_stale_but_loses_nothing() -> None:
 
 @pytest.mark.parametrize(
     ("options", "says"),
-    [("", ""), (":initial=10", ""), (":initial=100", "100 together, not 10"), (":overdraft=forbidden", "account b")],
+    [("", ""), (":initial=10", ""), (":initial=100", "a total of 100, not 10"), (":overdraft=forbidden", "account b")],
 )
 def test_a_bank_may_have_a_known_total_and_no_overdraft(options: str, says: str) -> None:
     found = judged(f"bank{options}", (0, "read", None, {"a": 12, "b": -2}))

@@ -102,5 +102,5 @@ def test_it_is_told() -> None:
         builder.add({"process": process, "kind": kind, "f": f, "value": text(value)})
     found = judge(builder.build(), "cas-register", budget_s=0.05)
     assert found.verdict is Verdict.UNKNOWN
-    assert "events before them have an order" in found.reasons[0] and "0.05 s budget ran out" in found.reasons[0]
+    assert "earlier events are linearizable" in found.reasons[0] and "0.05 s budget ran out" in found.reasons[0]
     assert found.facts["undecided"][0]["linearization"][0] == "a:0"

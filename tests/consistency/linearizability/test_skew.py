@@ -118,7 +118,7 @@ def test_the_verdict_under_a_skew_is_that_of_the_definition(
         start, after = definition
         expected = linearizable_object(calls, start, after, precedes(skew))
         if went_back(calls) > skew:
-            assert found.verdict is Verdict.UNKNOWN and "the end of an earlier one of their client" in found.reasons[0]
+            assert found.verdict is Verdict.UNKNOWN and "before an earlier one of the same client finished" in found.reasons[0]
             continue
         assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (calls, skew, found)
         seen[by_definition(found)] += 1
@@ -144,7 +144,7 @@ def test_program_order_is_exact_however_large_the_skew() -> None:
     assert found.verdict is Verdict.VIOLATED
     [violation] = found.violations
     assert violation.anomaly == "stale-read" and violation.facts["linearizable_from_skew_ns"] is None
-    assert violation.unless.endswith("Clock differences cannot explain it.")
+    assert violation.unless.endswith("Clock skew cannot explain it.")
     assert {edge.reason for edge in violation.edges} == {"same process", "read-from"}
     other = judge([*calls[:2], replace(calls[2], client=1)], "register", 10**9)
     assert other.verdict is Verdict.HOLDS
@@ -175,4 +175,4 @@ def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
         builder.add({"process": process, "kind": "ok", "f": f, "value": value, "time_ns": start + 10})
     trace = builder.build()
     [violation] = check(Execution(trace, Options(model="register")), Options(model="register")).violations
-    assert violation.unless.endswith("Clock differences cannot explain it.")
+    assert violation.unless.endswith("Clock skew cannot explain it.")

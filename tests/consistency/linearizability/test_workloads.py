@@ -60,7 +60,7 @@ def test_several_may_drain_a_bag_at_once() -> None:
     drains = [("b", "drain", None, "[1,3]"), ("c", "drain", None, "[2]")]
     assert judged([*PUT, *drains], "bag", together=True).verdict is Verdict.HOLDS
     lost = judged([*PUT, ("b", "drain", None, "[]")], "bag").violations[0].summary
-    assert lost == "b found the bag empty, but 3 elements had gone in and never came out: 1, 2 and 3."
+    assert lost == "b found the bag empty, but 3 elements had been inserted and never removed: 1, 2 and 3."
 
 
 def test_a_failed_dequeue_may_say_that_nothing_was_there() -> None:
@@ -91,7 +91,7 @@ def test_accounts_hold_the_same_together() -> None:
     reads = [("b", "read", None, balances) for balances in ('{"x":10,"y":10}', '{"x":5,"y":15}', '{"x":5,"y":10}')]
     assert judged([reads[0], transfer, reads[1]]).verdict is Verdict.HOLDS
     broken = judged([reads[0], transfer, reads[2]])
-    assert "the accounts held 20 together, not 15" in broken.violations[0].summary
+    assert "the accounts held a total of 20, not 15" in broken.violations[0].summary
 
 
 def test_answers_tell_a_set_from_a_counter() -> None:
@@ -144,7 +144,7 @@ def test_a_compare_and_set_reads_and_writes_for_causal_checks() -> None:
             assert judged(calls, "cas-register:initial=0", name).verdict is Verdict.HOLDS, (name, calls)
     old = [("a", "write", 1, None), ("a", "cas", "[1,2]", None), ("a", "read", None, 1)]
     [violation] = judged(old, name="consistency.causal", expect="causal").violations
-    assert violation.summary == "a read 1 from the register, but it had already replaced it by 2."
+    assert violation.summary == "a read 1 from the register, but it had already replaced it with 2."
 
 
 def test_calls_of_one_moment_keep_the_order_of_their_client() -> None:
@@ -168,8 +168,8 @@ def test_answers_alone_stand_in_the_order_of_calls() -> None:
 @pytest.mark.parametrize(
     ("calls", "says"),
     [
-        ([("a", "teleport", 1, None)], "no model has `teleport`"),
-        ([("a", "inc", 1, None), ("a", "push", 1, None)], "no model has all of `inc` and `push`"),
+        ([("a", "teleport", 1, None)], "no model supports `teleport`"),
+        ([("a", "inc", 1, None), ("a", "push", 1, None)], "no model supports all of `inc` and `push`"),
     ],
 )
 def test_calls_without_a_model_are_named_with_the_next_step(calls: list[Call], says: str) -> None:

@@ -72,15 +72,14 @@ def test_what_holds_only_apart_is_said() -> None:
     stale = judged(trace_of(program("w(x1) w(x2) r(x1)")))["ryw"]
     assert stale.verdict is Verdict.HOLDS and stale.facts["holds_with_monotonic_writes"] is False
     assert stale.remark == (
-        "read your writes, but not together with each client's writes in its own order: "
-        "1 read returns what its own client had overwritten (first: s0's read of 1)"
+        "read your writes holds alone, but not together with monotonic writes; 1 read returns a value that the same client had overwritten (first: s0's read of 1)"
     )
     assert stale.facts["reads_of_own_overwritten_writes"] == 1
-    assert "no single order of the writes fits that" in stale.facts["with_monotonic_writes"]
+    assert "no single order of the writes allows that" in stale.facts["with_monotonic_writes"]
     answer = judged(trace_of(program("w(x1) | r(x1) w(x2) | r(x2) r(x1)")))["wfr"]
     assert (
         answer.verdict is Verdict.HOLDS
-        and answer.remark == "writes follow reads, but not together with monotonic reads"
+        and answer.remark == "writes follow reads holds alone, but not together with monotonic reads"
     )
     assert judged(trace_of(program("w(x1) r(x1)")))["ryw"].facts["holds_with_monotonic_writes"] is True
 
@@ -136,7 +135,7 @@ def test_writes_without_answers(sessions: list[list[Op]]) -> None:
 def test_values_written_twice_hold_if_one_choice_of_writes_explains_them() -> None:
     found = judged(trace_of(program("w(x1) w(x1) r(x1) r(x1) w(x2)")))
     assert all(result.verdict is Verdict.HOLDS for result in found.values())
-    method = "2 reads of repeated values matched to the write recorded last before each"
+    method = "2 reads of repeated values each matched to the latest earlier write"
     assert all(method in result.method and result.certificate["reads_from"] for result in found.values())
 
 
@@ -144,7 +143,7 @@ def test_values_written_twice_leave_it_open_if_the_guess_does_not_fit() -> None:
     """The reader saw the first 1; the one recorded last comes after 2."""
     found = judged(trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1]))["mw"]
     assert found.verdict is Verdict.UNKNOWN and "written to x 2 times" in found.reasons[0]
-    assert "NP-hard" in found.reasons[0] and any("distinct values" in way for way in found.tried)
+    assert "NP-hard" in found.reasons[0] and any("unique values" in way for way in found.tried)
 
 
 def test_a_violation_stands_beside_ambiguous_reads() -> None:
@@ -158,7 +157,7 @@ def test_operations_open_at_once_have_no_order() -> None:
         for number in (1, 2):
             builder.add({"process": "a", "kind": kind, "f": "write", "value": number, "op": number})
     found = judged(builder.build())
-    assert all(r.verdict is Verdict.NOT_APPLICABLE and "another one open" in r.remark for r in found.values())
+    assert all(r.verdict is Verdict.NOT_APPLICABLE and "another one pending" in r.remark for r in found.values())
 
 
 @examples(80)

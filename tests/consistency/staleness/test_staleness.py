@@ -64,7 +64,7 @@ LAGGING = [w(1, 0, MS), w(2, 2 * MS, 3 * MS), w(3, 4 * MS, 5 * MS), r(1, 10 * MS
 def test_without_a_bound_it_is_measured() -> None:
     found = judged(trace_of(LAGGING))
     assert found.verdict is Verdict.NOT_APPLICABLE
-    assert found.remark == "1 stale read, worst 7 ms behind, 2 versions behind"
+    assert found.remark == "1 stale read (lag: 7 ms, 2 versions)"
     assert found.facts["versions_behind"] == {"0": 1, "2": 1} and found.facts["k"] == {"at_least": 3, "at_most": 3}
     assert found.facts["most_time_behind_ns"] == 7 * MS
     assert found.facts["time_behind_ns_quantiles"]["0.5"] == 0
@@ -83,7 +83,7 @@ def test_a_declared_bound_decides() -> None:
         found = next(c for c in result.checks if c.check == "consistency.bounded-staleness")
         assert found.required and found.verdict is verdict, bounds
         for violation in found.violations:
-            assert "2 versions old: c1 had written 2 at least 7 ms before" in violation.summary
+            assert "2 versions old, since c1 had written 2 at least 7 ms earlier" in violation.summary
             names = {e.event for e in violation.events}
             assert {e.start for e in violation.edges} | {e.end for e in violation.edges} <= names
 
@@ -92,7 +92,7 @@ def test_a_bound_on_time_without_times_is_unknown() -> None:
     trace = trace_of(LAGGING, Run(bounds={"staleness_ns": 1}), clock="index")
     found = judged(trace)
     assert found.verdict is Verdict.UNKNOWN and "no time was recorded" in found.reasons[0]
-    assert judged(trace_of(LAGGING, clock="index")).remark == "1 stale read, worst 2 versions behind"
+    assert judged(trace_of(LAGGING, clock="index")).remark == "1 stale read (lag: 2 versions)"
 
 
 def test_what_nobody_wrote_or_only_later_keeps_no_bound() -> None:

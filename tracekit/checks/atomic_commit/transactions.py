@@ -37,7 +37,7 @@ class Act:
     field: the field that records it.
     values: the code of each value of that field. Empty if the field is a boolean.
     events: the events at which processes do it.
-    messages: the messages that a process sends only afterwards, each with the value that it implies, or -1.
+    messages: the messages that a process sends only afterward, each with the value that it implies, or -1.
     value_fields: the fields in which these messages state the value.
     """
 

@@ -14,7 +14,7 @@ from tracekit.order.recovered import surely_tick
 from tracekit.trace.schema import Kind
 
 MIN_EVIDENCE = 3
-"""How many events must agree before their behaviour counts as a convention."""
+"""How many events must agree before their behavior counts as a convention."""
 CLEAR_MAJORITY = 3
 """How many times more events must follow a convention than break it, so that a few errors do not change it."""
 INTERNAL, SEND, RECEIVE = 0, 1, 2

@@ -254,7 +254,7 @@ def follows_readings(
     excused = int(broke[~exact].sum())
     if excused:
         words = (
-            f"l differs from time_ns at {count(excused, 'event')}, where it is not compared, because the clock may "
+            f"l differs from time_ns at {excused:,} event{'s' if excused > 1 else ''}, where it is not compared, because the clock may "
             "have been read at a different moment"
         )
         remarks.append(Statement(Assumed.CONVENTION, words, choice="l is not always time_ns" if best == 1 else ""))

@@ -152,7 +152,7 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
 def link_to_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
     """Blames a receive that is not later than its send on the sender, if the sender's next timestamp falls.
 
-    Either the send was stamped too high, or the sender's clock was lost afterwards.
+    Either the send was stamped too high, or the sender's clock was lost afterward.
 
     before, sends: for each error, the row of the previous timestamp and of its send.
     """

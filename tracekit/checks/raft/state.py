@@ -287,7 +287,7 @@ class ServerStates(Timeline):
     def may_have_restarted(self, at: Int64) -> Bool:
         """Whether the process may have restarted before each event without a record of it.
 
-        It may have if it applies entries again afterwards, or if it never records its starts and the user has not
+        It may have if it applies entries again afterward, or if it never records its starts and the user has not
         declared the run complete.
         """
         records_starts = self.records_in_run(lambda raft: raft.restart | raft.crash | raft.named("raft.init"))

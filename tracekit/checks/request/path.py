@@ -1,6 +1,6 @@
 """Where the time of a request went: the chain of spans that its end had to wait for.
 
-Read backwards, a span waited for the child that ended last, then for the one that ended last before that child began,
+Read backward, a span waited for the child that ended last, then for the one that ended last before that child began,
 and so on (Zhang et al. 2022, "CRISP: Critical Path Analysis of Large-Scale Microservice Architectures", USENIX ATC).
 """
 

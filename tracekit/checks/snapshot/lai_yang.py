@@ -1,7 +1,7 @@
-"""Snapshots with coloured messages. Read this beside Lai & Yang 1987, "On distributed snapshots".
+"""Snapshots with colored messages. Read this beside Lai & Yang 1987, "On distributed snapshots".
 
-A channel leads from a process p to a process q. A process is white until it records its state, and red afterwards.
-Snapshots and colours are numbered: a message is red for every snapshot up to its colour.
+A channel leads from a process p to a process q. A process is white until it records its state, and red afterward.
+Snapshots and colors are numbered: a message is red for every snapshot up to its color.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def _applies(execution: Execution) -> bool:
 
 @rule(Snapshots, "snapshot.lai-yang", "snapshot", method="rule by rule", applies=_applies)
 def lai_yang(s: Snapshots) -> Finding:
-    """Snapshots with coloured messages follow the algorithm's rules, and record a state the system can have been in."""
+    """Snapshots with colored messages follow the algorithm's rules, and record a state the system can have been in."""
     snapshots = np.append(s.notes["sender_recorded"].snapshot, s.notes["channel_recorded"].snapshot)
     if (s.texts("snapshot.id") >= 0).any() or (snapshots < 1).any():
         why = Statement(Why.FIELD_MISSING, "colors are snapshot numbers, but snapshot.id is not a positive integer")
@@ -56,14 +56,14 @@ def _not_recorded(s: Snapshots) -> Iterator[Statement]:
 
 @immutable
 class Colored(Notes):
-    """Messages with the wrong colour for a snapshot, and where their sender and receiver recorded their states."""
+    """Messages with the wrong color for a snapshot, and where their sender and receiver recorded their states."""
 
     sender_recorded: Int64
     receiver_recorded: Int64
 
 
 def colors(s: Snapshots) -> Iterator[Finding]:
-    """A message has the colour of its sender, and a process turns red before it takes a red message."""
+    """A message has the color of its sender, and a process turns red before it takes a red message."""
     states, sent, color = s.notes["sender_recorded"], s.computation, s.colors
     turned = np.zeros(len(s.rows), np.int64)
     np.maximum.at(turned, s.end_of_state(states.at), states.snapshot)

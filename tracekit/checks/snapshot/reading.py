@@ -222,7 +222,7 @@ class Snapshots(Timeline):
 
     @cached_property
     def colors(self) -> Int64:
-        """The colour of each message of the computation; -1 if it is not recorded."""
+        """The color of each message of the computation; -1 if it is not recorded."""
         return self.at_either_end(self.numbers("snapshot.color"), self.computation.at, self.computation.end)
 
     @cached_property

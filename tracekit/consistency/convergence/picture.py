@@ -1,4 +1,4 @@
-"""Pictures replicas that did not converge: the last write to a key, and what each replica returned afterwards."""
+"""Pictures replicas that did not converge: the last write to a key, and what each replica returned afterward."""
 
 from __future__ import annotations
 

@@ -108,9 +108,9 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
     history, actions = subhistories.history, subhistories.actions
     operations, (key, names) = history.operations, history.keys
     skew = history.skew or 0
-    by = f" by more than {duration(skew)}" if skew else ""
+    by = f" more than {duration(skew)}" if skew else ""
     early = (
-        f"that started before an earlier one of the same client finished{by}, according to "
+        f"that started{by} before an earlier one of the same client finished, according to "
         f"{operations.real_time.column}"
     )
     stepped = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
@@ -261,7 +261,7 @@ def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Sta
     event = subhistories.history.event
     crashed = f", {left.crashed} of them without a response" if left.crashed else ""
     open_ = "1 operation is pending" if left.open == 1 else f"{left.open} operations are pending at once"
-    before = "The 1 earlier event is" if left.decided == 1 else f"The {left.decided} earlier events are"
+    before = "The only earlier event is" if left.decided == 1 else f"The {left.decided} earlier events are"
     return left.reason.reworded(
         f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} to "
         f"{event(left.at)}{crashed}. {before} linearizable"

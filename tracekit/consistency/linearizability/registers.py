@@ -12,7 +12,7 @@ cluster lies between its earliest completion and its latest invocation (Gibbons 
     zone of 2                 |---------|                 backward: it holds 2 at some point in here
 
 The backward zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If the read had begun at
-25, the zone of 1 would end there, and the write of 2 could take effect just afterwards.
+25, the zone of 1 would end there, and the write of 2 could take effect just afterward.
 
 In general, a linearization exists exactly if no read precedes its write and the relation "an operation of this value
 precedes one of that value" is acyclic. With one clock, any cycle implies a cycle of two values, so sorting the zones

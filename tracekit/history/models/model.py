@@ -49,7 +49,7 @@ Fits = Callable[[Any], bool]
 
 @dataclass(frozen=True)
 class Specification:
-    """The behaviour of an arbitrary object.
+    """The behavior of an arbitrary object.
 
     Attributes
     ----------

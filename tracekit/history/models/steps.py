@@ -120,7 +120,7 @@ class States:
                 return self.specification.step(self.states[state], *self._call(argument))
         except OutOfTime:
             raise OutOfTime(
-                f"in {self.call_text(argument)} of the model, in the state {written(self.states[state])}"
+                f"in the model's step for {self.call_text(argument)}, in the state {written(self.states[state])}"
             ) from None
         except (Exception, SystemExit) as error:
             what = f"step raised {type(error).__name__}: {error}"

@@ -12,7 +12,7 @@ from tracekit.consistency.subhistories import Subhistories
 
 
 def with_receipts(subhistories: Subhistories) -> Subhistories:
-    """Treats an acknowledgement as the removal of its element, which may be received again until then."""
+    """Treats an acknowledgment as the removal of its element, which may be received again until then."""
     calls = subhistories.calls
     if "ack" not in calls.functions:
         return subhistories

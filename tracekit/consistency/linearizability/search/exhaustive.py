@@ -1,4 +1,8 @@
-"""The general method for any model: follows every order that may explain a key, until none is left."""
+"""The general method for any model: follows every order that may explain a key, until none is left.
+
+For a model of one value, the search is the dynamic programming over frontiers of Lee & Mathur, "Fixed Parameter
+Tractable Linearizability Monitoring", PLDI 2026. It visits O(n 2^k k) states if k operations are pending at once.
+"""
 
 from __future__ import annotations
 

@@ -420,7 +420,7 @@ class _Replay:
         return [op for part in self.parts for op in part]
 
     def step(self, event: int) -> None:
-        """Processes one event. An operation that completes must have taken effect afterwards."""
+        """Processes one event. An operation that completes must have taken effect afterward."""
         op = event >> 1
         if not event & 1:
             self.open[op] = len(self.parts)
