@@ -121,7 +121,9 @@ def test_clients_without_messages_may_have_asked_any_side() -> None:
         nemesis fault stop-partition  index=5
     """
     result = measure(recording(text))
-    assert result.remark == ("during 1 partition, 1 of 1 request got no response (first: c1:2), so the system gave up availability")
+    assert result.remark == (
+        "during 1 partition, 1 of 1 request got no response (first: c1:2), so the system gave up availability"
+    )
     assert result.facts["longest"][0]["sides"][0]["processes"] is None
 
 

@@ -85,7 +85,10 @@ def test_clocks_of_unknown_skew_judge_nothing() -> None:
         {**{k: v for k, v in r.items() if k != "true_time_ns"}, "time_ns": r["true_time_ns"]} for r in message(1, 0, 50)
     ]
     found = run(rows, bounds={"delay_ns": 20})
-    assert found.verdict is Verdict.UNKNOWN and "the clock skew between its sender and its receiver is not declared" in found.reasons[0]
+    assert (
+        found.verdict is Verdict.UNKNOWN
+        and "the clock skew between its sender and its receiver is not declared" in found.reasons[0]
+    )
     assert run(rows, bounds={"delay_ns": 20, "skew_ns": 30}).verdict is Verdict.HOLDS
     assert run(rows, bounds={"delay_ns": 20, "skew_ns": 29}).verdict is Verdict.VIOLATED
     assert run(rows, bounds={"delay_ns": 20}, clocks={"a": "host", "b": "host"}).verdict is Verdict.VIOLATED

@@ -155,7 +155,10 @@ def test_what_is_said() -> None:
 def test_sends_that_may_be_missing_excuse_it() -> None:
     result = run(PING, Run(coverage={"a": {"start": False, "end": True}}))
     assert result.verdict is Verdict.UNKNOWN
-    assert "(first: b:0): its timestamp is not greater than that of any matching send, but the start or end of a" in result.reasons[0]
+    assert (
+        "(first: b:0): its timestamp is not greater than that of any matching send, but the start or end of a"
+        in result.reasons[0]
+    )
 
 
 def test_exact_amounts_name_the_send() -> None:

@@ -119,8 +119,7 @@ def figure8() -> tuple[Result, Execution]:
     )
     violation = Violation(
         "older-term-committed-by-counting",
-        "n1, leader of term 4, committed entry 2 of term 2 by counting replicas. Only "
-        "entries of its own term.",
+        "n1, leader of term 4, committed entry 2 of term 2 by counting replicas. Only entries of its own term.",
         witness,
         edges,
         {"leader": "n1", "term": 4, "entry_term": 2, "index": 2, "copies": ["n1", "n2", "n3"]},

@@ -107,7 +107,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 
 VOCABULARY = Vocabulary(
     domain="snapshot",
-    summary="Distributed snapshots: recorded states, markers, colours, channel states",
+    summary="Distributed snapshots: recorded states, markers, colors, channel states",
     fields=FIELDS,
     events=EVENTS,
     describe=describe,

@@ -265,7 +265,7 @@ def without(rows: list[Row], *fields: str) -> list[Row]:
         ("validity", [BEGIN, *message("a", "b", 1, "vote_request"), COMMIT], "the vote of b may be missing"),
         ("validity", without(RIGHT, "commit.participants"), "its participants are not recorded"),
         ("validity", [at("b", "vote", vote="perhaps", txn="u"), *RIGHT], "neither no nor yes"),
-        ("agreement", [at("b", "decide", decision=True), *without(RIGHT, "commit.decision")], "but as bool"),
+        ("agreement", [at("b", "decide", decision=True), *without(RIGHT, "commit.decision")], "is recorded as bool, not as string"),
         ("pre-commit", [*without(READY, "commit.committable"), *without(PRE, "commit.committable"), COMMIT],
          "commit.committable is not recorded"),
         ("pre-commit", [*READY, COMMIT, *without(PRE, "message")], "cannot be checked"),

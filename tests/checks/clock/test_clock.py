@@ -126,7 +126,9 @@ def test_vector_mistakes_have_names(row: int, value: list[int], anomaly: str, at
     clocks = {"recorded clock": value, "expected clock": changed(row)[row]["vclock"]}
     assert set(first.facts) == {"rule", "component", "recorded", "expected", "at", "consequences", *clocks}
     assert {name: first.facts[name] for name in clocks} == clocks
-    assert first.summary.startswith(f"The vector clock of {at} is {value}, but should be {clocks['expected clock']}. It ")
+    assert first.summary.startswith(
+        f"The vector clock of {at} is {value}, but should be {clocks['expected clock']}. It "
+    )
 
 
 def test_one_wrong_clock_is_told_where_it_arises_and_not_at_all_that_follows() -> None:

@@ -275,7 +275,9 @@ def test_a_convention_needs_a_clear_majority(values: tuple[int, ...], verdict: V
     found = run(stamps("a", *values), "clock.lamport")
     assert found.verdict is verdict
     assert ("undecided" in found.method) == (verdict is Verdict.UNKNOWN) == bool(found.reasons)
-    assert found.rests_on == (f"clocks: {found.method.removeprefix('each event against its predecessor and its send; ')}",)
+    assert found.rests_on == (
+        f"clocks: {found.method.removeprefix('each event against its predecessor and its send; ')}",
+    )
 
 
 def test_what_is_wrong_under_each_convention_is_told_of_undecided_ones() -> None:
@@ -309,7 +311,10 @@ def test_a_receive_without_a_known_send_knows_no_more_than_there_was() -> None:
     ]
     for said in (None, WHOLE):
         found = run(rows, "clock.vector", said)
-        assert found.verdict is Verdict.UNKNOWN and "its counts of other processes are correct only if" in found.reasons[-1]
+        assert (
+            found.verdict is Verdict.UNKNOWN
+            and "its counts of other processes are correct only if" in found.reasons[-1]
+        )
 
 
 def test_a_message_that_knows_more_of_its_receiver_than_there_was() -> None:

@@ -173,7 +173,10 @@ def test_a_lease_on_true_time_with_clocks_that_drift() -> None:
     ]
     found = check(rows, "lease", bounds={"drift_ppm": 100_000})
     assert found.verdict is Verdict.UNKNOWN
-    assert "(first: a:0): a may have released it before b:0, because not every process records lock.leave" in found.reasons[0]
+    assert (
+        "(first: a:0): a may have released it before b:0, because not every process records lock.leave"
+        in found.reasons[0]
+    )
     rows += [
         {**hold("a", 3, 900, 100), "true_time_ns": 900 * MS},
         {**hold("a", 3, 901, name="leave"), "true_time_ns": 901 * MS},

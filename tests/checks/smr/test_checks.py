@@ -64,7 +64,9 @@ def test_a_restart_goes_on_from_the_state_that_it_recovered() -> None:
     unsaid = [*rows[:4], row("a", "raft.restart", "restart"), apply("a", 1), apply("a", 2)]
     found = check(trace_of(unsaid), "prefix")
     assert found.verdict is Verdict.HOLDS
-    assert found.rests_on == ("a restarted replica resumes from the state just before the next command that it applies (assumed)",)
+    assert found.rests_on == (
+        "a restarted replica resumes from the state just before the next command that it applies (assumed)",
+    )
     assert check(trace_of([*rows[:4], apply("a", 1)]), "prefix").verdict is Verdict.HOLDS, "the restart is not recorded"
 
 

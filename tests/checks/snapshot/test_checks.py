@@ -174,7 +174,10 @@ def test_several_initiators_are_allowed() -> None:
         (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.channel_from"} for r in rows], "channel_from"),
         (lambda rows: [{k: v for k, v in r.items() if k != "snapshot.messages"} for r in rows], "snapshot.messages"),
         (lambda rows: [*rows, send("a", "b", 7)], "without a recorded send"),
-        (lambda rows: [{k: v for k, v in r.items() if (k, v) != ("message", 7)} for r in rows], "without a recorded send"),
+        (
+            lambda rows: [{k: v for k, v in r.items() if (k, v) != ("message", 7)} for r in rows],
+            "without a recorded send",
+        ),
     ],
 )
 def test_what_is_not_recorded_leaves_it_unknown(change: Any, words: str) -> None:

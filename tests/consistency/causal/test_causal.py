@@ -208,7 +208,9 @@ def test_operations_at_once_make_sessions_not_applicable() -> None:
             f = "write" if number == 1 else "read"
             builder.add({"process": "a", "kind": kind, "f": f, "value": 1, "op": number})
     found = judge(builder.build(), CC)
-    assert found.verdict is Verdict.UNKNOWN and "started while the same client had another one pending" in found.reasons[0]
+    assert (
+        found.verdict is Verdict.UNKNOWN and "started while the same client had another one pending" in found.reasons[0]
+    )
 
 
 def test_other_operations_leave_the_verdict_open() -> None:
@@ -224,4 +226,7 @@ def test_other_operations_leave_the_verdict_open() -> None:
 def test_a_conflict_shows_why_it_is_one() -> None:
     [violation] = judge(trace_of(program("w(x1) r(x2) | w(x2) r(x1)")), CCV).violations
     ties = {(edge.start, edge.end, edge.reason) for edge in violation.edges}
-    assert {("s1:1", "s0:1", "s1 saw it overwrite the other"), ("s0:1", "s1:1", "s0 saw it overwrite the other")} <= ties
+    assert {
+        ("s1:1", "s0:1", "s1 saw it overwrite the other"),
+        ("s0:1", "s1:1", "s0 saw it overwrite the other"),
+    } <= ties

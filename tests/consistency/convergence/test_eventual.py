@@ -154,7 +154,10 @@ def test_without_a_mark_or_final_reads_it_is_unknown() -> None:
     assert unmarked.verdict is Verdict.UNKNOWN and "not marked quiescent" in unmarked.reasons[0]
     assert "the last reads of 1 key differ so far" in unmarked.reasons[0]
     unread = ended("w(x1) r(x1) w(y1) | r(x1) r(x1)")
-    assert unread.verdict is Verdict.UNKNOWN and "no final reads from two replicas for 1 of 2 written keys" in unread.reasons[0]
+    assert (
+        unread.verdict is Verdict.UNKNOWN
+        and "no final reads from two replicas for 1 of 2 written keys" in unread.reasons[0]
+    )
 
 
 def test_one_replica_that_was_read_says_nothing_of_the_others() -> None:

@@ -118,7 +118,10 @@ def test_the_verdict_under_a_skew_is_that_of_the_definition(
         start, after = definition
         expected = linearizable_object(calls, start, after, precedes(skew))
         if went_back(calls) > skew:
-            assert found.verdict is Verdict.UNKNOWN and "before an earlier one of the same client finished" in found.reasons[0]
+            assert (
+                found.verdict is Verdict.UNKNOWN
+                and "before an earlier one of the same client finished" in found.reasons[0]
+            )
             continue
         assert by_definition(found) is (Verdict.HOLDS if expected else Verdict.VIOLATED), (calls, skew, found)
         seen[by_definition(found)] += 1
