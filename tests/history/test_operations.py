@@ -204,7 +204,7 @@ def test_every_completion_is_counted() -> None:
     assert orphans == int((operations.invoke < 0).sum())
 
 
-@pytest.mark.parametrize(("column", "words"), [("time_ns", "according to time_ns"), ("index", "by index")])
+@pytest.mark.parametrize(("column", "words"), [("time_ns", "according to time_ns"), ("index", "according to index")])
 def test_a_client_whose_clock_contradicts_its_order_is_in_doubt(column: str, words: str) -> None:
     """By the clock the write of 2 came first, by program order last: nothing follows from a read of 1."""
     builder = TraceBuilder()

@@ -72,7 +72,7 @@ def written(tmp_path: Path, text: str) -> str:
         ("import sys\nsys.exit(0)", "the file cannot be run: SystemExit"),
         (
             "class S:\n def __init__(self): self.x = []\nclass M:\n init = S()\n def step(self, *a): return 0",
-            "only itself",
+            "compared by identity",
         ),
     ],
 )
@@ -93,7 +93,7 @@ def test_a_file_that_is_not_there_is_told() -> None:
     ("step", "says"),
     [
         ("raise KeyError('k')", "step raised KeyError: 'k'"),
-        ("return {1: 2}", "step returned a dict, which has no hash"),
+        ("return {1: 2}", "step returned a dict, which is not hashable"),
         ("return state + 1", "a call that is declared an observer changed the state"),
         ("raise SystemExit(0)", "step raised SystemExit"),
     ],

@@ -138,8 +138,8 @@ def test_what_is_said() -> None:
     (violation,) = result.violations
     assert violation.anomaly == "receive-not-after-send"
     assert violation.summary == (
-        "The Lamport time of b:0 is 5, but should be at least 6. It must be greater than that of its send, but each of the "
-        "2 possible sends has at least 5 (a:0)."
+        "The Lamport time of b:0 is 5, but should be at least 6. It must be greater than that of its send, but each "
+        "of the 2 possible sends has at least 5 (a:0)."
     )
     assert [e.event for e in violation.events] == ["a:0", "b:0"]
     assert (violation.facts["recorded"], violation.facts["expected"]) == (5, "at least 6")

@@ -232,7 +232,7 @@ def test_many_processes_and_events() -> None:
         ("sum(up) > 1", 5, "not a number"),
         ("in_flight(3) > 1", 11, "without a process"),
         ('in_flight("a") > 1', 1, "a sender and a receiver"),
-        ("in_flight(*x.n) > 1", 1, "no named arguments"),
+        ("in_flight(*x.n) > 1", 1, "no keyword or starred arguments"),
         ("in_flight() > 1.5", 15, "an integer"),
         ("in_flight()", 1, "not a condition"),
         ("in_flight() * in_flight() > 1", 1, "by an integer"),

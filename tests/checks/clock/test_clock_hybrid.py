@@ -201,7 +201,7 @@ def test_a_single_reading_taken_later_is_an_error_only_on_a_clock_that_would_sho
         assert told(result) == [("behind-own-clock", "row 8")]
     else:
         assert result.verdict is Verdict.HOLDS
-        assert "l differs from time_ns at 1, where it is not time_ns" in result.method
+        assert "l differs from time_ns at 1 event, where it is not compared" in result.method
 
 
 def test_one_process_whose_readings_are_not_its_clocks() -> None:
@@ -211,7 +211,7 @@ def test_one_process_whose_readings_are_not_its_clocks() -> None:
     shown = [reading + 40 * (row["process"] == "b") for row, reading in zip(rows, readings, strict=True)]
     result = run(stamped(rows, found, shown))
     assert result.verdict is Verdict.HOLDS, result.violations
-    assert "l is not time_ns" in result.method
+    assert "l differs from time_ns" in result.method
 
 
 @examples(80)

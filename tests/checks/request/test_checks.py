@@ -103,7 +103,7 @@ def test_the_same_thing_twice_is_the_same_to_the_letter(tmp_path: Path) -> None:
 def test_clocks_that_differ_are_told_and_not_corrected(tmp_path: Path) -> None:
     early = [span(1, "client", 50, 90, service="a"), span(2, "server", 20, 40, 1, "b")]
     (remark,) = [c.remark for name, c in measured(tmp_path, early).items() if name == "clocks"]
-    assert remark == "1 call was received before being sent, which shows clock skew: b from a by up to 30 ms"
+    assert remark == "1 call was received before being sent, which shows clock skew: at b from a (up to 30 ms early)"
 
 
 def test_spans_without_ends_or_times(tmp_path: Path) -> None:
@@ -137,4 +137,4 @@ def test_many_services_are_all_counted(tmp_path: Path) -> None:
     servers = [span(k, "server", 200 - k, 300, 1, f"b{k}", failed=True) for k in range(2, 122)]
     found = measured(tmp_path, [span(1, "client", 200, 400), *servers])
     assert found["failures"].remark.endswith(", 117 others")
-    assert "clock skew: b121 from a by up to 121 ms" in found["clocks"].remark
+    assert "clock skew: at b121 from a (up to 121 ms early)" in found["clocks"].remark

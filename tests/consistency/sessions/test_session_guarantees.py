@@ -72,14 +72,15 @@ def test_what_holds_only_apart_is_said() -> None:
     stale = judged(trace_of(program("w(x1) w(x2) r(x1)")))["ryw"]
     assert stale.verdict is Verdict.HOLDS and stale.facts["holds_with_monotonic_writes"] is False
     assert stale.remark == (
-        "read your writes holds alone, but not together with monotonic writes; 1 read returns a value that the same client had overwritten (first: s0's read of 1)"
+        "read-your-writes holds alone, but not together with monotonic-writes; "
+        "1 read returns a value that the same client had overwritten (first: s0's read of 1)"
     )
     assert stale.facts["reads_of_own_overwritten_writes"] == 1
-    assert "no single order of the writes allows that" in stale.facts["with_monotonic_writes"]
+    assert "No single order of the writes allows that" in stale.facts["with_monotonic_writes"]
     answer = judged(trace_of(program("w(x1) | r(x1) w(x2) | r(x2) r(x1)")))["wfr"]
     assert (
         answer.verdict is Verdict.HOLDS
-        and answer.remark == "writes follow reads holds alone, but not together with monotonic reads"
+        and answer.remark == "writes-follow-reads holds alone, but not together with monotonic-reads"
     )
     assert judged(trace_of(program("w(x1) r(x1)")))["ryw"].facts["holds_with_monotonic_writes"] is True
 
@@ -142,7 +143,7 @@ def test_values_written_twice_hold_if_one_choice_of_writes_explains_them() -> No
 def test_values_written_twice_leave_it_open_if_the_guess_does_not_fit() -> None:
     """The reader saw the first 1; the one recorded last comes after 2."""
     found = judged(trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1]))["mw"]
-    assert found.verdict is Verdict.UNKNOWN and "written to x 2 times" in found.reasons[0]
+    assert found.verdict is Verdict.UNKNOWN and "written to x twice" in found.reasons[0]
     assert "NP-hard" in found.reasons[0] and any("unique values" in way for way in found.tried)
 
 

@@ -277,7 +277,7 @@ def termination(transactions: Transactions) -> Finding:
             "never-decided",
             f"{listed(names)} voted yes on {name} and never decided, although all failures were repaired and the run "
             f"was quiescent. {transactions.name(others[0]) if len(others) else 'No other process'} "
-            f"{'did decide' if len(others) else 'decided either'}.",
+            f"{'did decide' if len(others) else 'recorded a decision either'}.",
             transactions.texts_of(late.at[0], *others, last),
             facts={"transaction": name, "undecided": names},
         )
@@ -369,7 +369,7 @@ def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64)
 
 
 def _remark(facts: dict[str, Any]) -> str:
-    words = f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} of which had to ask for the decision"
+    words = f"{count(facts['uncertain'], 'yes vote')}, {facts['blocked']:,} followed by a request for the decision"
     longest = facts.get("longest") or []
     if facts["blocked"] and longest:
         first = longest[0]

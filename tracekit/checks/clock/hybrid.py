@@ -253,9 +253,10 @@ def follows_readings(
     remarks = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
     excused = int(broke[~exact].sum())
     if excused:
+        events = "1 event" if excused == 1 else f"{excused:,} events"
         words = (
-            f"l differs from time_ns at {excused:,} event{'s' if excused > 1 else ''}, where it is not compared, because the clock may "
-            "have been read at a different moment"
+            f"l differs from time_ns at {events}, where it is not compared, because the clock may have been read at a "
+            "different moment"
         )
         remarks.append(Statement(Assumed.CONVENTION, words, choice="l is not always time_ns" if best == 1 else ""))
     return readable & exact[process], remarks

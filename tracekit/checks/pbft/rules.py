@@ -43,7 +43,9 @@ def resilience(p: Pbft) -> Finding:
         wrong |= {p.names[code]: why for code in unique(codes) if p.names[code] not in wrong}
     faults = ", ".join(f"{name} {why}" for name, why in wrong.items())
     verb = "is" if len(wrong) == 1 else "are"
-    remark = f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; {p.f} tolerated"
+    remark = (
+        f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; PBFT tolerates {p.f}"
+    )
     what = "Byzantine" if "crashed for good" not in wrong.values() else f"faulty ({faults})"
     too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}, but PBFT tolerates {p.f}."
     broken = [Statement(Assumed.FAULTS, too_many)] if len(wrong) > p.f else []

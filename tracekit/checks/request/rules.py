@@ -119,7 +119,7 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
         ends = (r.service(int(s)) for s in (called[worst], r.family.caused_by[called[worst]]))
         by["{} from {}".format(*ends)] = int(early[worst])
     worst_first = sorted(by.items(), key=lambda entry: (-entry[1], entry[0]))
-    remark = listed([f"{ends} by up to {duration(ns)}" for ends, ns in worst_first[:MAX_LISTED]])
+    remark = listed([f"at {ends} (up to {duration(ns)} early)" for ends, ns in worst_first[:MAX_LISTED]])
     facts = {"early": len(called), "by_ns": by, "first": r.event(called[0])}
     which = f"{count(len(called), 'call')} {'was' if len(called) == 1 else 'were'} received before being sent"
     return f"{which}, which shows clock skew: {remark}", facts, ()

@@ -25,7 +25,7 @@ from tracekit.execution import Execution, Options
 from tracekit.results import Violation
 
 METHOD = "constraints on one order of all writes"
-OWN_ORDER = "monotonic writes"
+OWN_ORDER = "monotonic-writes"
 
 NEEDED = {
     Axiom.READ_YOUR_WRITES: "no client read a key after writing it",
@@ -57,7 +57,7 @@ def monotonic_writes(history: SessionHistory, options: Options) -> SessionFindin
 @session_check("session.writes-follow-reads", METHOD)
 def writes_follow_reads(history: SessionHistory, options: Options) -> SessionFindings:
     """A write is ordered after every write that its client had read."""
-    return _judge(history, (Axiom.WRITES_FOLLOW_READS,), Axiom.MONOTONIC_READS, "monotonic reads")
+    return _judge(history, (Axiom.WRITES_FOLLOW_READS,), Axiom.MONOTONIC_READS, "monotonic-reads")
 
 
 def index_of(execution: Execution) -> SessionKeyIndex:
@@ -117,7 +117,7 @@ def _judge(
         facts["holds_with_" + besides.name.lower()] = not apart
         if apart:
             facts["with_" + besides.name.lower()] = cycle_of_writes(history, both, cycle[0]).summary
-            words = axioms[0].name.lower().replace("_", " ")
+            words = axioms[0].name.lower().replace("_", "-")
             remark = f"{words} holds alone, but not together with {what}" + _overwritten(history, axioms, facts)
     return SessionFindings(facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints))
 
