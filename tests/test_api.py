@@ -127,7 +127,7 @@ def test_durations(skew: Any) -> None:
         (STALE, {"skew": "5"}, "has no unit"),
         (STALE, {"causality": "x"}, "sessions, messages"),
         (STALE, {"model": dict}, "dict has no init"),
-        (7, {}, "no recorded run"),
+        (7, {}, "not a recorded run"),
         (pa.table({"who": [1]}), {}, "neither events nor operations"),
         ([*STALE, ("a", "get")], {}, "operation 3"),
         ([("a", "get", "x", 1, 5, 4)], {}, "ends before it starts"),
@@ -149,7 +149,7 @@ def test_a_result_by_name_and_in_another_process() -> None:
     result.raise_for_violation()
     with pytest.raises(KeyError, match=r"consistency\.linearizable"):
         result["linearizable"]
-    with pytest.raises(tracekit.CheckFailed, match="nothing is decided"):
+    with pytest.raises(tracekit.CheckFailed, match="no required check found anything"):
         tracekit.analyze([]).raise_for_violation()
 
 

@@ -43,7 +43,7 @@ def test_settings_ask_by_name_too_and_unmatched_paths_are_noted(tmp_path, monkey
     out, err = capsys.readouterr()
     assert stop.value.code == 3
     assert json.loads(out)["notes"] == [
-        "runs/notes.txt is skipped: unknown file format",
+        "skipped runs/notes.txt: unknown file format",
         'tracekit.toml: the path "rnus/*" in [[overrides]] matches no file',
     ]
     assert "rnus/*" in err

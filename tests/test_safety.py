@@ -102,7 +102,7 @@ class TestHostileTexts:
         header = r"(?<host>a)(?<clock>)(?<event>(.|\s)*done|)"
         (tmp_path / "x.log").write_text(f"{header}\n\n" + ("a" * 99 + "\n") * 10_000)
         done = shell("tracekit analyze x.log", tmp_path)
-        assert done.returncode == 2 and "TK203" in done.stderr and "not through the log" in done.stderr
+        assert done.returncode == 2 and "TK203" in done.stderr and "timed out" in done.stderr
 
     def test_a_long_expression(self, tmp_path: Path) -> None:
         (tmp_path / "x.log").write_text("(?<host>a)(?<clock>b)(?<event>c)" + "[" * 10**6 + "\n\nabc")

@@ -63,5 +63,5 @@ def test_a_result_is_not_checked_anew() -> None:
         tracekit.sql(result, "from violations", expect="linearizable")
     with pytest.raises(TracekitError, match="no keywords"):
         tracekit.show(result, expect="linearizable")
-    with pytest.raises(TracekitError, match="no recorded run"):
+    with pytest.raises(TracekitError, match="not a recorded run"):
         tracekit.assert_linearizable(result)

@@ -53,7 +53,7 @@ def test_a_guess_without_alternatives_stands_and_is_listed():
     assert result.exit_code == 0
     assert "the number is the term (drafted)" in str(result)
     listed = {guess["chosen"]: guess["declare"] for guess in result.to_json()["guesses"]}
-    assert listed == {"coverage: the recording is whole": "--complete", "the number is the term": "term = 'n'"}
+    assert listed == {"the recording is complete": "--complete", "the number is the term": "term = 'n'"}
 
 
 def test_a_violation_that_only_the_other_reading_has_events_for_blocks_the_pass():

@@ -165,7 +165,7 @@ def test_a_receive_without_send_is_excused_where_the_send_may_be_missing() -> No
         ([{**other[0], "kind": "internal"}, orphan[1]], WHOLE, "a records no send of m"),
         ([{**other[0], "name": "ping"}, {**orphan[1], "name": "pong"}], WHOLE, "a records no send of pong"),
         ([other[0], {**orphan[1], "name": None}], WHOLE, "a may leave out some kinds of messages"),
-        ([*orphan, {"process": "", "kind": "send"}], WHOLE, "1 row or field was set aside"),
+        ([*orphan, {"process": "", "kind": "send"}], WHOLE, "1 row or field was skipped"),
         (
             [{**other[0], "seq": 0}, {**other[0], "seq": 2}, {**orphan[1], "seq": 0}],
             WHOLE,

@@ -110,4 +110,4 @@ def test_the_common_beginning_of_two_runs(rows: list[dict[str, Any]], at: int, p
 
 def test_runs_of_different_processes_have_no_common_beginning() -> None:
     shown = CliRunner().invoke(tracekit_command, ["diff", "flp-one", "history-stale-read"])
-    assert shown.exit_code == 0 and "no beginning in common" in shown.output
+    assert shown.exit_code == 0 and "differ from their first events" in shown.output

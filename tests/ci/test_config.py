@@ -84,7 +84,7 @@ MISTAKES = {
     "assume.f = 'one'": "an integer",
     "assume.initial = 2020-01-01": "no dates",
     "assume = { bounds = { delay = 1 } }": "did you mean: delay_ns",
-    "baseline = 'x'": "no setting baseline here",
+    "baseline = 'x'": "baseline is not valid here",
     "[[overrides]]": "has no paths",
 }
 

@@ -108,7 +108,7 @@ def test_github_in_a_subfolder(mixed: str, monkeypatch: pytest.MonkeyPatch, tmp_
         "::error file=runs/idle.jsonl,line=1",
         "::notice file=runs/fixed.jsonl,line=1",
     ]
-    assert "step summary cannot be written" in done.err
+    assert "cannot write the step summary" in done.err
 
 
 def test_hostile_text(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -28,7 +28,7 @@ class TestJoining:
         done = tracekit("convert", "n1.jsonl", "n2.jsonl", "-o", "run.parquet")
         assert done.returncode == 0, done.stderr
         assert done.stdout.splitlines() == [
-            "run.parquet   12 events of 2 processes, 1 row set aside", "next: tracekit analyze run.parquet",
+            "run.parquet   12 events from 2 processes, 1 row skipped", "next: tracekit analyze run.parquet",
         ]  # fmt: skip
         trace = read_trace(logs / "run.parquet")
         assert {trace.source(row) for row in range(12)} == {

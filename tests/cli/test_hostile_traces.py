@@ -214,7 +214,7 @@ def test_what_does_not_fit_into_memory_is_refused_before_it_is_read(
         monkeypatch.setattr(reader, lambda: 400)
     monkeypatch.setattr("tracekit.formats.compression.ALWAYS_FITS", 0)  # No real machine is that small.
     for path in (small, packed):
-        with pytest.raises(TracekitError, match="more memory than there is"):
+        with pytest.raises(TracekitError, match="not enough memory"):
             read_trace(path, "tracekit-jsonl" if path is packed else None)
 
 

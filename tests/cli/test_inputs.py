@@ -83,7 +83,7 @@ def test_a_folder_in_which_jepsen_stored_a_test(tracekit: Run, tmp_path: Path) -
     )
     assert tracekit("analyze", "latest").returncode == 0
     (tmp_path / "empty").mkdir()
-    assert "folder without a history" in tracekit("analyze", "empty").stderr
+    assert "folder contains no history" in tracekit("analyze", "empty").stderr
 
 
 def test_a_duration_needs_its_unit(tracekit: Run, tmp_path: Path) -> None:

@@ -152,7 +152,7 @@ def test_the_paper_s_figure_on_the_ladder() -> None:
 def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     found = analyze(history(*STALE))
     assert "UNDECIDED     consistency.eventual (not required); -v says why" in render(found)
-    assert "eventual: unknown: the run is not marked quiescent" in " ".join(render(found, verbose=True).split())
+    assert "eventual is undecided: the run is not marked quiescent" in " ".join(render(found, verbose=True).split())
     long = CheckResult(check="consistency.eventual", examined={"keys": 1}, reasons=("because " * 60 + "so",))
     ((_, shown),), whole = (
         measured(replace(found, checks=(long,))),
@@ -161,7 +161,7 @@ def test_an_undecided_model_is_named_and_verbose_output_says_why() -> None:
     assert " ..." in shown and "because so" not in " ".join(shown.split())
     assert "because so" in " ".join(whole.split())
     two = (replace(long, reasons=("no.",)), replace(long, check="consistency.pram", reasons=("no.",)))
-    assert "eventual, pram: unknown: no." in render(replace(found, checks=two), verbose=True)
+    assert "eventual, pram are undecided: no." in render(replace(found, checks=two), verbose=True)
 
 
 def test_a_value_out_of_thin_air_is_seen_where_nobody_wrote_at_all() -> None:

@@ -117,7 +117,7 @@ def test_transactions_keep_their_verdict(tmp_path: Path, sample: str) -> None:
     trace = read_trace(sample)
     left_out = exports()["jepsen-edn"].write(trace, tmp_path / "h.edn")
     assert set(re.findall(r"\[(:\w+) ", (tmp_path / "h.edn").read_text())) == {":r", ":w", ":scan"}
-    assert any("scan: Elle knows only" in phrase for phrase in left_out)
+    assert any("scan (Elle knows only" in phrase for phrase in left_out)
     before, after = (analyze(t, expect="serializable") for t in (trace, read_trace(tmp_path / "h.edn")))
     assert before.verdict is after.verdict
 

@@ -126,7 +126,7 @@ def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, ver
     assert result.verdict is verdict and result.cuts[0].largest < 80
     assert [violation.anomaly for violation in screen.violations] == ([] if verdict else ["unwritten-value"])
     assert all(
-        "had been overwritten since" in violation.summary for violation in (*screen.violations, *result.violations)
+        "has since been overwritten" in violation.summary for violation in (*screen.violations, *result.violations)
     )
 
 
@@ -141,7 +141,7 @@ def test_a_check_beyond_the_cap_is_unknown_at_once():
     pieces = [b"".join(queue[k : k + 25]) for k in range(0, 100, 25)]
     result, screen = follow({"a": Script([*pieces, END])}, horizon=5, room=100_000, model="queue")
     assert has_code(result[LINEARIZABLE].reasons, Why.MEMORY) and result.verdict is Verdict.UNKNOWN
-    assert len(screen.notes) == 1 and screen.notes[0].startswith(f"UNKNOWN from here on: {LINEARIZABLE}")
+    assert len(screen.notes) == 1 and screen.notes[0].startswith(f"{LINEARIZABLE} will be UNKNOWN from here on")
     assert follow({"a": Script([*pieces, END])}, horizon=5, model="queue")[0].verdict is Verdict.HOLDS
 
 
@@ -180,4 +180,4 @@ def test_half_a_line_of_a_log_that_is_being_written_is_not_an_event():
 def test_a_gap_in_an_earlier_window_is_remembered():
     lines = [line("n1", time=k, lamport=k + 1, seq=k) for k in range(100) if k not in (10, 11)]
     result, _ = follow({"a": Script([b"".join(lines[:70]), b"".join(lines[70:]), END])}, horizon=5)
-    assert "gaps in seq: 2 events not recorded" in result.rests_on
+    assert "2 events not recorded (gaps in seq)" in result.rests_on

@@ -97,7 +97,7 @@ def test_a_silent_log_is_named_and_ctrl_c_gives_the_verdict():
     append(Path("c1.log"), as_text(only("c1", rounds(1, 5))))
     append(Path("c2.log"), as_text(only("c2", rounds(1, 2))))
     with following("c1.log", "c2.log", "--from", "m.toml", "--format", "jsonl") as run:
-        run.until("6 events wait for")
+        run.until("6 events are waiting for")
         assert "c2.log" in run.text.splitlines()[-1] and "silent for" in run.text.splitlines()[-1]
         assert run.end(signal.SIGINT) == 0
     assert any(note.startswith("c2.log had been silent") for note in run.objects[-1]["notes"]) and not states()
@@ -177,7 +177,7 @@ def test_a_state_belongs_to_its_logs_and_settings(capsys):
     with following(LOG, "--state", "state") as run:
         run.until("following: 12 events")
         assert tracekit("analyze", "--follow", LOG, "--state", "state") == 2
-        assert "another tracekit is using" in capsys.readouterr().err
+        assert "another tracekit process is using" in capsys.readouterr().err
         assert run.end(signal.SIGINT) == 0
     saved = Path("state").read_bytes()
     for contents, arguments, words in [

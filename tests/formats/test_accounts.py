@@ -225,7 +225,7 @@ def test_a_second_header(name: str, tmp_path: Path) -> None:
     lines = LOGS[name].write(Random(0), False)
     assert counts(account_of(LOGS[name], [*lines[:5], lines[0], *lines[5:]], tmp_path))[1:] == (len(lines) + 1, 0, 0)
     swapped = Line(",".join(reversed(lines[0].text.split(","))))
-    with pytest.raises(TracekitError, match="another order"):
+    with pytest.raises(TracekitError, match="a different order"):
         account_of(LOGS[name], [*lines[:5], swapped, *lines[5:]], tmp_path)
 
 

@@ -62,7 +62,7 @@ def test_canonical_json(text: str, want: str) -> None:
 
 
 def test_keys_that_become_the_same_are_refused() -> None:
-    with pytest.raises(EdnError, match="same in JSON"):
+    with pytest.raises(EdnError, match="same key in JSON"):
         to_json(parse('{:a 1 "a" 2}'))
 
 

@@ -145,7 +145,7 @@ def test_tuples_of_jepsen_independent_become_keys(tmp_path: Path) -> None:
     assert [(f.get("key"), f.get("value")) for _, _, f in events(trace)] == [
         (5, None), (6, "[1,2]"), (5, "3"), (6, "[1,2]"), (5, "7")
     ]  # fmt: skip
-    assert trace.inferred[0].startswith("keys: every value is a pair")
+    assert trace.inferred[0].startswith("every value is a [key value] pair")
 
 
 @pytest.mark.parametrize("change", [

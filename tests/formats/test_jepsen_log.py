@@ -88,7 +88,7 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "other.log"
     path.write_text("hello\nworld\n")
     assert not FORMAT.can_read(path, path.read_bytes())
-    with pytest.raises(TracekitError, match="not of the format jepsen-log") as caught:
+    with pytest.raises(TracekitError, match="not in the jepsen-log format") as caught:
         FORMAT.read(path)
     assert caught.value.code == "TK201" and caught.value.found == "hello"
 

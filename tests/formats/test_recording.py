@@ -217,7 +217,9 @@ class TestOneLogOfSeveral:
     def test_an_index_of_each_log_orders_nothing_between_them(self, tmp_path: Path) -> None:
         logs = [read(log(tmp_path / f"{n}.jsonl", HEAD, event(0, process=n, index=3))) for n in ("n1", "n2")]
         joined = join(logs)
-        assert "index" not in joined and any("orders nothing between them" in phrase for phrase in joined.inferred)
+        assert "index" not in joined and any(
+            "does not order events across logs" in phrase for phrase in joined.inferred
+        )
 
 
 class TestCsv:
@@ -306,7 +308,7 @@ def test_a_line_delivered_twice_is_one_event(tmp_path: Path) -> None:
     event = '{"process":"a","kind":"internal","name":"tick","index":%d}'
     trace = log_of(tmp_path / "a.jsonl", event % 0, event % 1, event % 1, event % 2)
     assert trace.seq.tolist() == [0, 1, 2]
-    assert "1 line repeated word for word, counted once" in trace.inferred
+    assert "1 duplicate line counted once" in trace.inferred
 
 
 def test_two_events_of_one_place_that_differ_stay_two(tmp_path: Path) -> None:

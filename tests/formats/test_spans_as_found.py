@@ -111,4 +111,4 @@ def test_sampling_excuses_a_read_of_a_missing_write(signs: dict[str, Any], code:
 def test_the_trace_state_shows_sampling(tmp_path: Path) -> None:
     document = otlp(CALL)
     document["resourceSpans"][0]["scopeSpans"][0]["spans"][0]["traceState"] = "ot=th:8"
-    assert "only some requests are recorded ( w3c.tracestate is ot=th:8" in read(tmp_path, document).inferred
+    assert "only some requests are recorded (w3c.tracestate is ot=th:8)" in read(tmp_path, document).inferred

@@ -100,7 +100,7 @@ def test_the_cases_at_random_cuts() -> None:
             continue
         if doubts(pieces[-1]):
             doubted.add(path.parent.name)
-        elif not any("repeated word for word" in note or "equal lines" in note for note in whole.inferred):
+        elif not any("duplicate line" in note or "identical lines" in note for note in whole.inferred):
             assert (events(pieces), metadata(pieces[-1])) == (events([whole]), metadata(whole)), path
             compared += 1
     assert compared > 90
@@ -165,10 +165,10 @@ def test_strings_after_integers_are_spelled_as_in_the_whole_log() -> None:
 @pytest.mark.parametrize(
     ("name", "lines", "reading"),
     [
-        ("a.jsonl", [event("c", "invoke", f="read", key=key) for key in ("1", "a", 1)], "another `key`"),
-        ("b.jsonl", [event("n1"), event("n2"), event("n1", seq=7)], "other events"),
-        ("d.csv", ["process,kind,note", 'n1,send,"a long\nnote"', "n1,send,", "n2,send,", 'xyz"'], "remains of a row"),
-        ("c.edn", [*operations(12, "[0 {}]"), *operations(1)], "another `value`"),
+        ("a.jsonl", [event("c", "invoke", f="read", key=key) for key in ("1", "a", 1)], "a different `key`"),
+        ("b.jsonl", [event("n1"), event("n2"), event("n1", seq=7)], "different events"),
+        ("d.csv", ["process,kind,note", 'n1,send,"a long\nnote"', "n1,send,", "n2,send,", 'xyz"'], "rest of a row"),
+        ("c.edn", [*operations(12, "[0 {}]"), *operations(1)], "a different `value`"),
     ],
 )
 def test_later_lines_that_change_earlier_ones_make_verdicts_unknown(name: str, lines: list, reading: str) -> None:

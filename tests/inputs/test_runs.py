@@ -96,9 +96,9 @@ def test_the_command_line_and_python_give_the_same_json(source, keywords, option
 def test_every_command_reads_the_same_events_and_says_what_it_skips(arguments, skipped, command):
     for line in (f"analyze {arguments}", f"convert {arguments} -o run.parquet", f"show {arguments}"):
         code, out, err = command(line)
-        assert code in (0, 1) and "2 events" in out and f"note: {skipped} is skipped" in err, line
+        assert code in (0, 1) and "2 events" in out and f"note: skipped {skipped}:" in err, line
     code, out, err = command(f"sql {arguments} 'select count(*) from events' --format csv")
-    assert out.endswith("\n2\n") and f"note: {skipped} is skipped" in err
+    assert out.endswith("\n2\n") and f"note: skipped {skipped}:" in err
 
 
 def test_diff_reads_folders(command):
@@ -116,7 +116,7 @@ def test_convert_accepts_the_log_of_an_idle_process(command):
 
 def test_python_logs_what_it_skips(caplog):
     tracekit.analyze("stray")
-    assert caplog.messages == ["note: stray/notes.txt is skipped: unknown file format"]
+    assert caplog.messages == ["note: skipped stray/notes.txt: unknown file format"]
 
 
 def test_an_unreadable_recording_is_never_skipped(command):

@@ -192,7 +192,7 @@ def test_no_alarm_where_events_are_left_out(tmp_path: Path, lists: bool, timed: 
 def test_a_spent_budget_says_what_is_open(tmp_path: Path) -> None:
     Workload(400, keys=20)(tmp_path / "h.parquet")
     found = judged(tmp_path / "h.parquet", "serializable", budget_s=0.0001)
-    assert found.verdict is Verdict.UNKNOWN and "budget spent" in found.reasons[0] and found.certificate is None
+    assert found.verdict is Verdict.UNKNOWN and "budget ran out" in found.reasons[0] and found.certificate is None
     assert judged(tmp_path / "h.parquet", "serializable")
 
 

@@ -34,7 +34,7 @@ def test_columns_of_the_users_own_are_no_question() -> None:
     ("right", "wrong"), [("[csv]", '[csv]\ndelimeter = ";"'), ("[csv]", '[run]\nclaim = ["raft"]\n[csv]')]
 )
 def test_a_misspelled_setting_is_an_error(right: str, wrong: str) -> None:
-    with pytest.raises(TracekitError, match="has no entry"):
+    with pytest.raises(TracekitError, match="has no key"):
         check(mapping("ms").replace(right, wrong), CORRECT)
 
 

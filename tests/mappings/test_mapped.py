@@ -190,7 +190,7 @@ def test_run_facts_and_bad_rows(tmp_path: Path) -> None:
 def test_values_without_translation_are_set_aside(tmp_path: Path) -> None:
     trace = read(tmp_path, ROW + ROW.replace('"b"', '"c"'), BASE + 'peer = { column = "to", values = { b = "B" } }\n')
     assert [event.get("peer") for event in fields(trace)] == ["B", None]
-    assert trace.set_aside.counts == {"a value of peer": 1}
+    assert trace.set_aside.counts == {"a value of peer is not listed in `values`": 1}
 
 
 def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
@@ -199,17 +199,17 @@ def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
         read(tmp_path, log, '# mine\n[event]\nprocess = "node"\nkind = "level"\n')
     assert str(caught.value).splitlines() == [
         "error[TK204]: the mapping takes `kind` from a column that holds no event kinds",
-        f'  at:    {tmp_path}/node.toml, line 4:  kind = "level"',
-        '  found: node.jsonl, "level" in 4 rows: INFO 3, WARN 1; 0 rows fit',
-        "  want:  internal send receive invoke ok fail info crash restart fault",
-        '  help:  column "event" may be meant: rpc_out 3, rpc_in 1. If so, write',
-        '         kind = { column = "event", values = { "rpc_out" = "send", "rpc_in" = "receive" } }',
+        f'  at:       {tmp_path}/node.toml, line 4:  kind = "level"',
+        '  found:    node.jsonl, "level" in 4 rows: INFO 3, WARN 1; 0 rows fit',
+        "  expected: internal send receive invoke ok fail info crash restart fault",
+        '  help:     did you mean the column "event"? Its values are rpc_out (3), rpc_in (1). If so, write',
+        '            kind = { column = "event", values = { "rpc_out" = "send", "rpc_in" = "receive" } }',
     ]
 
 
 @pytest.mark.parametrize(("mapping", "code", "words"), [
-    ("[event\n", "TK204", "not TOML"), ("", "TK204", "`process`"), ('[event]\nprocess = "node"\n', "TK204", "`kind`"),
-    (BASE + "[evnt]\n", "TK204", "no entry `evnt`"), (BASE + "peer = 3\n", "TK204", "`peer`"),
+    ("[event\n", "TK204", "not valid TOML"), ("", "TK204", "`process`"), ('[event]\nprocess = "node"\n', "TK204", "`kind`"),
+    (BASE + "[evnt]\n", "TK204", "no key `evnt`"), (BASE + "peer = 3\n", "TK204", "`peer`"),
     (BASE + 'peer = { colum = "to" }\n', "TK204", "no option `colum`"), (BASE + "peer = {}\n", "TK204", "`peer`"),
     (BASE + 'peer = { column = "to", join = ["a"] }\n', "TK204", "`peer`"),
     (BASE + 'time_ns = { column = "ms", unit = "h" }\n', "TK204", "`time_ns`"),
@@ -377,7 +377,7 @@ def test_what_is_carried_from_an_earlier_line(tmp_path: Path) -> None:
         2,
     ]  # 1 or 2 at the fifth: nobody knows
     assert [event.get("key") for event in events] == ["x", None, "x", "y", "y", "y", "y"]
-    assert "raft.termis carried over from an earlier line in 2 rows" in trace.inferred
+    assert "raft.term is carried over from an earlier line in 2 rows" in trace.inferred
 
 
 @pytest.mark.parametrize("way", [

@@ -86,8 +86,8 @@ def test_patterns_agree_with_python(flags: str, body: str, texts: list[str]) -> 
 
 
 @pytest.mark.parametrize(("pattern", "words"), [
-    ("(?=a)(", "unterminated"), ("(?=a)(?:a{9999}){9999}", "smaller counts"), ("(?=a)" * 1000, "longer than"),
-    (r"(?=a)\pL", "left out of RE2"), ("(?=" * 900 + ")" * 900, "recursion"),
+    ("(?=a)(", "unterminated"), ("(?=a)(?:a{9999}){9999}", "smaller counts"), ("(?=a)" * 1000, "at most"),
+    (r"(?=a)\pL", "RE2 does not support"), ("(?=" * 900 + ")" * 900, "recursion"),
 ], ids=lambda value: value[:30])  # fmt: skip
 def test_an_unusable_pattern_is_explained(pattern: str, words: str) -> None:
     with pytest.raises(TracekitError, match=words) as caught:

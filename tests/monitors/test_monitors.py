@@ -126,7 +126,7 @@ def test_endless_hidden_states_spend_the_budget(more) -> None:
 
     assert judge(Counting, "a lock; a unlock", budget=0.01)
     found = judge(Counting, "a lock; a lock", budget=0.01)
-    assert found.verdict == "unknown" and "budget spent" in found.reasons[0]
+    assert found.verdict == "unknown" and "budget ran out" in found.reasons[0]
     assert found.suspected[0].facts["explained"] == 1
 
 

@@ -189,7 +189,7 @@ def test_a_worker_with_another_version_is_an_error(cluster, history, capsys):
         code, runs, errors = analyze(capsys, history, *on(cluster))
     finally:
         cluster.run(set_version, engine.TOOL)
-    assert (code, runs) == (2, []) and "another version of tracekit" in errors and "0.0.1" in errors
+    assert (code, runs) == (2, []) and "a different version of tracekit" in errors and "0.0.1" in errors
 
 
 def test_an_unreachable_scheduler_is_an_error(history, monkeypatch, capsys):

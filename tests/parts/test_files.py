@@ -130,7 +130,7 @@ def test_a_check_without_a_cut_says_how_much_memory_it_needs(large):
     done = subprocess.run([*TRACEKIT, large, *options], capture_output=True)
     code, run = done.returncode, json.loads(done.stdout)
     check = next(check for check in run["checks"] if check["check"] == "consistency.causal")
-    assert code == 3 and check["reason_codes"] == ["memory"] and "but may use 400 MB" in check["reasons"][0]
+    assert code == 3 and check["reason_codes"] == ["memory"] and "but the limit is 400 MB" in check["reasons"][0]
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")
 
 

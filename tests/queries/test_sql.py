@@ -95,7 +95,7 @@ def test_formats() -> None:
         ("selec 1", "syntax error"),
         ("from execution", "the views are events"),
         ("select raft.term from events", 'needs quotes: "raft.term"'),
-        ("select precedes(seq, seq) from events", "compare events"),
+        ("select precedes(seq, seq) from events", "must be events"),
         *((f"select precedes('n1:0', '{name}')", "no such event") for name in ("n1:99", "n9:0", "n1")),
     ],
 )

@@ -84,7 +84,7 @@ def test_a_table_of_the_same_name_is_kept(monkeypatch: pytest.MonkeyPatch, capsy
         mine.executescript("CREATE TABLE tracekit_same (k, v); INSERT INTO tracekit_same VALUES ('k1', '1')")
         assert tracekit("record", "sqlite", "--url", "sqlite:///mine.db", *SHORT) == 2
         assert mine.execute("SELECT * FROM tracekit_same").fetchall() == [("k1", "1")]
-    assert "exists already" in capsys.readouterr().err
+    assert "already exists" in capsys.readouterr().err
 
 
 def all_keys(client: Any) -> Any:

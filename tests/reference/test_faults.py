@@ -111,14 +111,14 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "code", "words"),
     [
-        ("this is no TOML", "TK406", "cannot be read"),
+        ("this is no TOML", "TK406", "cannot read"),
         ("[[fault]]\nat = '1s'\nfault = 'crahs'\nprocess = 'n1'", "TK403", "crash"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'", "TK406", "no process"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n1'\nrate = 1", "TK406", "rate"),
         ("[[fault]]\nat = 1\nfault = 'crash'\nprocess = 'n1'", "TK406", "a time with its unit"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n9'", "TK406", "n9"),
         ("[[fault]]\nat = '1s'\nfault = 'partition'\ngroups = ['n1']", "TK406", "lists of names"),
-        ("[[fault]]\nat = '1s'\nfault = 'loss'\nrate = 'much'", "TK406", "share of messages"),
+        ("[[fault]]\nat = '1s'\nfault = 'loss'\nrate = 'much'", "TK406", "fraction of messages"),
         ("fault = 3", "TK406", "[[fault]]"),
         ("[[fault]]\nat = '1s'\nname = 'crash'", "TK406", "does not say which fault it is"),
     ],

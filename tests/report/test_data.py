@@ -55,7 +55,9 @@ def test_headline_says_what_decides() -> None:
     assert headline(result_of(wrong, doubt, held)) == "1 of 3 required checks violated, 1 unknown"
     assert headline(result_of(doubt, held)) == "1 of 2 required checks unknown"
     assert headline(result_of(held)) == "a.d"
-    assert "nothing is decided" in headline(result_of(CheckResult(check="a.b", required=True, applicable=False)))
+    assert "no required check found anything" in headline(
+        result_of(CheckResult(check="a.b", required=True, applicable=False))
+    )
 
 
 @pytest.mark.parametrize("run", [figure8, hostile, quiet])

@@ -32,7 +32,7 @@ def test_the_first_difference_is_the_cause_and_not_its_effect() -> None:
 
 
 def test_runs_are_the_same_only_if_all_processes_are() -> None:
-    assert "do the same" in Divergence((run(1), run(1)), ("x", "y")).headline
+    assert "have the same 4 events" in Divergence((run(1), run(1)), ("x", "y")).headline
     assert "is at c. In x: no more events." in Divergence((run(1), run(1, "c")), ("x", "y")).explanation
 
 

@@ -58,7 +58,7 @@ def test_a_page_lists_all_violations_or_says_how_many(total: int, listed: int) -
     result = two_leaders(total)
     page = render_report(result, result.require_execution())
     assert page.count(" data-turn>") == listed
-    assert (f"this report has only {listed}" in page) == (listed < total)
+    assert (f"this report includes only {listed}" in page) == (listed < total)
 
 
 def test_terms_differ_in_colour_and_rivals_do_not(tab: Tab, tmp_path: Path) -> None:
@@ -88,7 +88,7 @@ def test_a_band_lasts_until_the_lock_is_released_or_its_lease_is_over(tab: Tab, 
     tab.open(tmp_path / "page.html", "run?axis=time")
     tab.drawn()
     shapes = list(tab.picture())
-    assert {"holds expired", "holds released", "got kept, end unknown"} <= {shape.text for shape in shapes}
+    assert {"holds expired", "holds released", "acquired kept, end unknown"} <= {shape.text for shape in shapes}
     bands = [re.split("[Mhv ]", shape.attrib["d"]) for shape in shapes if shape.attrib["fill"].startswith("hsl")]
     (zero, expired), (granted, released), _ = sorted((float(band[1]), float(band[3])) for band in bands)
     assert [100 * width / (granted - zero) for width in (expired, released)] == pytest.approx([250, 200])

@@ -108,7 +108,11 @@ def test_unclear_calls_are_errors_with_their_place(use: Callable[[Any], None], m
 
 
 def test_nothing_passes_unexamined() -> None:
-    with pytest.raises(CheckFailed, match="first error: TimeoutError"), Recording() as recorder, suppress(TimeoutError):
+    with (
+        pytest.raises(CheckFailed, match="first error was TimeoutError"),
+        Recording() as recorder,
+        suppress(TimeoutError),
+    ):
         recorder.wrap(Store()).put("x", "late")
     with pytest.raises(CheckFailed, match=r"raft\.\* is unknown"):
         assert_holds([("a", "get", "x", None, 0, 1)], "consistency.linearizable", "raft.*")

@@ -21,7 +21,7 @@ from tracekit.formats.text import Clues, as_utf8, is_binary, open_binary, read_b
 from tracekit.formats.words import WORDS, split_words, word_list
 from tracekit.trace.trace import Trace
 
-SKIPPED = "this server log has no events, so it is only searched for the causes of violations"
+SKIPPED = "this server log has no events to check, but it is still searched for the causes of violations"
 START = 1 << 20
 MAX_KEYS = 100
 REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"

@@ -34,7 +34,8 @@ def measured(result: Result, verbose: bool = False) -> list[tuple[str, str]]:
     facts += [*_ladder(result), *_undecided_reasons(result.checks, verbose)]
     for c in _off_the_ladder(result):
         number = count(c.violations_total, "violation") if c.violations_total else ""
-        facts.append((_family(c), f"{c.check.partition('.')[2]}: {c.verdict}, {number or extent([c])}"))
+        verdict, detail = "holds" if c.verdict is Verdict.HOLDS else "is violated", number or extent([c])
+        facts.append((_family(c), f"{c.check.partition('.')[2]} {verdict}" + (f" ({detail})" if detail else "")))
     families = list(dict.fromkeys(family for family, _ in facts))
     return sorted(dict.fromkeys(facts), key=lambda f: families.index(f[0]))  # Several checks may report the same fact.
 
@@ -110,6 +111,10 @@ def _undecided_reasons(checks: Sequence[CheckResult], verbose: bool) -> list[tup
             why.setdefault((family, reason), []).append(name)
     shown = 10_000 if verbose else MAX_REASON
     return [
-        (family, f"{', '.join(names)}: unknown ({textwrap.shorten(reason, shown, placeholder=' ...')})")
+        (
+            family,
+            f"{', '.join(names)} {'is' if len(names) == 1 else 'are'} undecided: "
+            + textwrap.shorten(reason, shown, placeholder=" ..."),
+        )
         for (family, reason), names in why.items()
     ]
