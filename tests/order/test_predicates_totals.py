@@ -336,7 +336,7 @@ def test_totals_too_large_or_no_numbers() -> None:
     assert possibly(even, "sum(x.g) == 4").answer
     with pytest.raises(TracekitError) as caught:
         possibly(execution, "sum(x.f) > 1")
-    assert caught.value.at == "the expression, column 1" and "whole number" in caught.value.summary
+    assert caught.value.at == "the expression, column 1" and "integer" in caught.value.summary
     with pytest.raises(TracekitError) as caught:
         possibly(even, "4503599627370496 * sum(x.n) > 1")
     assert "too large" in caught.value.summary

@@ -24,7 +24,7 @@ def verdict(tmp_path, events, field, duplicates=False):
 def test_a_receive_that_does_not_merge(tmp_path, field, seed):
     assert verdict(tmp_path, clocks(seed, False, fifo=False), field).verdict == "holds"
     (violation,) = verdict(tmp_path, clocks(seed, True), field).violations[:1]
-    assert violation.anomaly in ("receive-not-after-send", "missing-merge") and "arrived twice" in violation.unless
+    assert violation.anomaly in ("receive-not-after-send", "missing-merge") and "duplicate delivery" in violation.unless
 
 
 @pytest.mark.parametrize("field", ["lamport", "vclock"])

@@ -31,7 +31,7 @@ def test_nothing_is_expected_of_a_ring_that_was_not_left_alone() -> None:
 
 def test_a_violation_says_so_where_the_ends_of_logs_are_assumed() -> None:
     assert ring(RING, coverage={row["process"]: {"end": True} for row in RING}).rests_on == ()
-    assert ring(RING).rests_on[0].startswith("ends: ")
+    assert ring(RING).rests_on[0].startswith("a host whose log continues")
 
 
 def test_a_successor_of_which_nothing_is_recorded_may_be_right() -> None:

@@ -379,7 +379,7 @@ def test_without_a_declared_number_of_acceptors_nobody_knows_what_a_majority_is(
 def test_fields_of_other_types_leave_everything_open(rows: list[Row]) -> None:
     for name, found in results(trace_of(rows)).items():
         assert found.verdict is Verdict.UNKNOWN, name
-        assert "but as" in found.reasons[0]
+        assert ", not as " in found.reasons[0]
 
 
 def test_a_method_tells_of_majorities_only_where_they_were_counted() -> None:
