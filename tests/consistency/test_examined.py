@@ -24,7 +24,7 @@ WRITE_THEN_READ = [("a", "put", "x", 1, 0, 1), ("b", "get", "x", 1, 2, 3)]
 
 @pytest.mark.parametrize("expect", ["linearizable", "causal", "read-your-writes", "serializable"])
 @pytest.mark.parametrize(
-    ("outcomes", "says"), [(("fail", "fail"), "2 failed"), (("info", "info"), "answered"), (("ok", "info"), "")]
+    ("outcomes", "says"), [(("fail", "fail"), "2 failed"), (("info", "info"), "got a response"), (("ok", "info"), "")]
 )
 def test_without_a_successful_read(expect: str, outcomes: tuple[str, str], says: str) -> None:
     calls = [(*call, outcome) for call, outcome in zip(WRITE_THEN_READ, outcomes, strict=True)]

@@ -144,9 +144,9 @@ def test_code_that_never_ends_is_stopped(monkeypatch: pytest.MonkeyPatch) -> Non
     ("body", "words"),
     [
         (lambda self, event: None, "which is not a state"),
-        (lambda self, event: self.but(tabel={}), "tabel is no variable"),
-        (lambda self, event: self.table.update(a=1), "a state never changes"),
-        (lambda self, event: setattr(self, "table", {}), "a state never changes"),
+        (lambda self, event: self.but(tabel={}), "tabel is not a variable"),
+        (lambda self, event: self.table.update(a=1), "states are immutable"),
+        (lambda self, event: setattr(self, "table", {}), "states are immutable"),
         (lambda self, event: self.but(table=([],)), "use tuples"),
         (lambda self, event: 1 / 0, r"(?s)ZeroDivisionError.*test_monitors.py, line.*at the event a:0"),
     ],

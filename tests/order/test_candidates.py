@@ -117,7 +117,11 @@ def test_a_receive_that_no_send_explains(rows: list[Row], data: st.DataObject) -
     impossible = [i for i in impossible if ({plain[i]["peer"]} if plain[i].get("peer") else {*PROCESSES}) <= senders]
     flagged = {v.facts["at"] for v in result.violations}
     assert {f"row {i}" for i in impossible} <= flagged
-    early = {v.facts["at"] for v in result.violations if "possible sends" in v.summary or "the only possible send" in v.summary}
+    early = {
+        v.facts["at"]
+        for v in result.violations
+        if "possible sends" in v.summary or "the only possible send" in v.summary
+    }
     assert early <= {f"row {i}" for i in impossible}
 
 

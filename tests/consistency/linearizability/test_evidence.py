@@ -274,7 +274,7 @@ def test_an_interrupted_search_shows_what_it_found(monkeypatch: pytest.MonkeyPat
     [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
     assert found.verdict is Verdict.VIOLATED and found.facts["violated_keys"] == ["a"]
     [reason] = found.reasons
-    assert reason.startswith("key b is undecided") and reason.endswith("interrupted")
+    assert reason.startswith("key b is undecided (interrupted)")
 
 
 def test_a_slow_machine_finds_the_same(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -112,7 +112,7 @@ def test_what_was_broadcast_arrives_late_but_arrives() -> None:
     unanswered = [("a", "broadcast", 1, None, "info"), ("b", "broadcast", 2, None)]
     assert judged([*unanswered, ("b", "read", None, "[2]")], name=DURABLE).verdict is Verdict.HOLDS
     vanished = [*unanswered, ("b", "read", None, "[1,2]"), ("b", "read", None, "[2]")]
-    assert "had been read before" in judged(vanished, name=DURABLE).violations[0].summary
+    assert "had been read earlier" in judged(vanished, name=DURABLE).violations[0].summary
 
 
 def test_of_reads_that_are_called_final_each_counts() -> None:
