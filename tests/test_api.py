@@ -123,7 +123,7 @@ def test_durations(skew: Any) -> None:
     ("source", "settings", "message"),
     [
         (STALE, {"modle": "kv"}, "no keyword modle\n  did you mean: model"),
-        (STALE, {"checks": "rafd"}, "at:    checks="),
+        (STALE, {"checks": "rafd"}, "at:       checks="),
         (STALE, {"skew": "5"}, "has no unit"),
         (STALE, {"causality": "x"}, "sessions, messages"),
         (STALE, {"model": dict}, "dict has no init"),

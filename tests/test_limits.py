@@ -99,7 +99,7 @@ class TestExpansion:
     @pytest.mark.parametrize("pack", [zstd, bz2.compress])
     def test_one_byte_past_the_limit(self, pack: Callable[[bytes], bytes]) -> None:
         save({"log": pack(STALE) + repeated(pack, SMALL + 1 - len(STALE), b" ", 1 << 22)})
-        assert_refused(capped("analyze log"), "TK117", "expands", f"{MAX_RATIO:,} times", "unpack it")
+        assert_refused(capped("analyze log"), "TK117", "compression ratio", f"{MAX_RATIO:,} times", "unpack it")
 
     def test_the_limit_itself_is_read(self) -> None:
         save({"log": repeated(zstd, SMALL)})
@@ -115,13 +115,13 @@ class TestExpansion:
     def test_spans_which_are_streamed(self) -> None:
         request = json.dumps(spans.otlp([spans.span(1, "server", 1, 2)])).encode() + b"\n"
         save({"spans": zstd(request) + repeated(zstd, SMALL + 1 - len(request), b" ")})
-        assert_refused(capped("analyze spans"), "TK117", "expands")
+        assert_refused(capped("analyze spans"), "TK117", "compression ratio")
 
     def test_a_tar_file(self) -> None:
         member = tarfile.TarInfo("log")
         member.size = SMALL + 1
         save({"logs.tar.zst": zstd(member.tobuf()) + repeated(zstd, SMALL + 2048, b"\0")})
-        assert_refused(capped("analyze logs.tar.zst"), "TK117", "expands")
+        assert_refused(capped("analyze logs.tar.zst"), "TK117", "compression ratio")
 
     def test_hard_links_count(self) -> None:
         with tarfile.open("logs.tar.xz", "w:xz") as archive:
@@ -132,12 +132,12 @@ class TestExpansion:
                 link = tarfile.TarInfo(f"log{number}")
                 link.type, link.linkname = tarfile.LNKTYPE, "log"
                 archive.addfile(link)
-        assert_refused(capped("analyze logs.tar.xz"), "TK117", "expands")
+        assert_refused(capped("analyze logs.tar.xz"), "TK117", "compression ratio")
 
     def test_two_layers_share_one_limit(self) -> None:
         inner = repeated(zstd, SMALL // 8)
         save({"logs.tar.zst": zstd(tar({f"{number}.zst": inner for number in range(9)}))})
-        assert_refused(capped("analyze logs.tar.zst"), "TK117", "expands")
+        assert_refused(capped("analyze logs.tar.zst"), "TK117", "compression ratio")
         save({"logs.tar.zst": zstd(tar({f"{number}.jsonl.gz": gzip.compress(STALE) for number in range(40)}))})
         assert run("analyze logs.tar.zst/0.jsonl.gz")[0] == 1
 
@@ -337,7 +337,7 @@ class TestNesting:
         pattern = "(?P<p>" + "x" * (expressions.MAX_LENGTH - 6) + ")"
         save({"run.jsonl": STALE, "deep.toml": f'never = "{deep}"', "long.toml": f'never = "{long}"'})
         save({"m.toml": f'[text]\npattern = "{pattern}"\n[event]\nprocess = "p"\nkind = "p"\n'})
-        for option, phrase in (("--config deep", "nested"), ("--config long", "long"), ("--from m", "longer")):
+        for option, phrase in (("--config deep", "nested"), ("--config long", "long"), ("--from m", "at most 4000")):
             code, output = capped(f"analyze run.jsonl {option}.toml")
             assert code == 2 and phrase in output.replace("long.toml", ""), output[:500]
 

@@ -106,7 +106,7 @@ class TestHostileTexts:
 
     def test_a_long_expression(self, tmp_path: Path) -> None:
         (tmp_path / "x.log").write_text("(?<host>a)(?<clock>b)(?<event>c)" + "[" * 10**6 + "\n\nabc")
-        with pytest.raises(TracekitError, match="longer than"):
+        with pytest.raises(TracekitError, match="at most 4000 characters"):
             read_trace(tmp_path / "x.log")
 
     @pytest.mark.parametrize("field", ['vclock = "x"', 'time_ns = { column = "x", unit = "ms" }'])

@@ -38,7 +38,7 @@ def test_runs_in_folders_are_not_mixed(layout: str) -> None:
             send = {"process": node, "kind": "send", "peer": "b" if node == "a" else "a", "message": node}
             log(layout.format(run, node), send, leader(node, term))
     out = analyze("runs").out
-    assert out.endswith("3 runs: 1 violated, 2 holds\n") and layout.format(2, "b") + ":2" in out
+    assert out.endswith("3 runs: 1 violated, 2 hold\n") and layout.format(2, "b") + ":2" in out
 
 
 def test_nodes_that_never_name_each_other_get_a_hint() -> None:
@@ -58,4 +58,4 @@ def test_a_store_of_jepsen() -> None:
         write(f"store/{run}/history.edn", "".join(rows))
         write(f"store/{run}/results.edn", "{:valid? true}")
     Path("store/latest").symlink_to("2")
-    assert analyze("store --no-config").out.endswith("2 runs: 2 holds\n")
+    assert analyze("store --no-config").out.endswith("2 runs: 2 hold\n")

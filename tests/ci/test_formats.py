@@ -61,7 +61,7 @@ def test_junit(mixed: str) -> None:
     }  # fmt: skip
     for text in (root.findtext(".//failure", ""), done.err):
         assert "runs/bad.jsonl:2" in text and "rule broken here" in text
-    assert done.code == 2 and done.err.endswith("6 runs: 1 unreadable, 1 violated, 1 unknown, 1 accepted, 2 holds\n")
+    assert done.code == 2 and done.err.endswith("6 runs: 1 unreadable, 1 violated, 1 unknown, 1 accepted, 2 hold\n")
 
 
 def test_sarif(mixed: str) -> None:

@@ -40,7 +40,7 @@ def test_logs_that_speak_of_each_other_are_joined(tracekit: Run, tmp_path: Path)
     done = tracekit("analyze", "a.jsonl", "b.jsonl", *ELECTIONS)
     assert done.returncode == 1 and "a.jsonl, b.jsonl" in done.stdout
     separate = tracekit("analyze", "a.jsonl", "b.jsonl", "--separate", *ELECTIONS)
-    assert separate.returncode == 0 and separate.stdout.endswith("2 runs: 2 holds\n")
+    assert separate.returncode == 0 and separate.stdout.endswith("2 runs: 2 hold\n")
 
 
 def test_logs_with_nothing_in_common_are_runs_of_their_own(tracekit: Run, tmp_path: Path) -> None:
@@ -89,7 +89,7 @@ def test_a_folder_in_which_jepsen_stored_a_test(tracekit: Run, tmp_path: Path) -
 def test_a_duration_needs_its_unit(tracekit: Run, tmp_path: Path) -> None:
     log(tmp_path / "a.jsonl", leader("a"))
     done = tracekit("analyze", "a.jsonl", "--skew", "5")
-    assert done.returncode == 2 and "'5' has no unit: 5ms, 5s or 5m" in done.stderr
+    assert done.returncode == 2 and "'5' has no unit; write 5ms, 5s or 5m" in done.stderr
 
 
 @pytest.mark.parametrize(("choice", "coloured"), [("always", True), ("never", False), ("auto", False)])

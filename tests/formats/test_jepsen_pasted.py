@@ -63,7 +63,7 @@ def test_the_results_of_knossos_are_not_a_history(tmp_path: Path) -> None:
     results = (
         ":final-paths\n ([{:op\n  {:process 3,\n   :type :ok,\n   :f :read,\n   :value 1},\n  :model {:value 4}}])\n"
     )
-    with pytest.raises(TracekitError, match="result of Knossos"):
+    with pytest.raises(TracekitError, match="output from Knossos"):
         judge(tmp_path / "paste", results)
     assert judge(tmp_path / "paste", f"{results}\nThe history:\n{maps('0 write 1; 3 read nil > 1')}").exit_code == 0
 

@@ -53,7 +53,12 @@ def test_an_archive_is_a_folder(pack) -> None:
     save({"runs.pack": pack(files), "ci/artifacts.pack": pack(files)})
     for source in ("runs.pack", "ci"):
         code, output = run(f"analyze {source}")
-        assert code == 1 and "2 runs" in output and "skipped runs/notes.txt" in output
+        assert (
+            code == 1
+            and "2 runs" in output
+            and "/runs/notes.txt: unknown file format" in output
+            and "note: skipped " in output
+        )
     assert run("analyze runs.pack/runs/good")[0] == 0
     assert len(tracekit.read_trace("runs.pack/runs/bad/h.jsonl.gz")) == 6
     assert run("analyze -", pack(files))[0] == 1

@@ -208,7 +208,7 @@ def test_a_column_without_kinds_is_explained(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("mapping", "code", "words"), [
-    ("[event\n", "TK204", "not valid TOML"), ("", "TK204", "`process`"), ('[event]\nprocess = "node"\n', "TK204", "`kind`"),
+    ("[event\n", "TK204", "valid TOML"), ("", "TK204", "`process`"), ('[event]\nprocess = "node"\n', "TK204", "`kind`"),
     (BASE + "[evnt]\n", "TK204", "no key `evnt`"), (BASE + "peer = 3\n", "TK204", "`peer`"),
     (BASE + 'peer = { colum = "to" }\n', "TK204", "no option `colum`"), (BASE + "peer = {}\n", "TK204", "`peer`"),
     (BASE + 'peer = { column = "to", join = ["a"] }\n', "TK204", "`peer`"),
@@ -334,7 +334,7 @@ def test_a_time_from_a_duration_is_as_exact_as_both_are_written(tmp_path: Path, 
     trace = read(tmp_path, log, OPERATION + times)
     begun, ended = (event["time_ns"] for event in fields(trace))
     assert ended - begun == 5_000_001 and trace.run.bounds == {"skew_ns": bound}
-    assert any("exact to 1 ms" in phrase for phrase in trace.inferred)
+    assert any("accurate to 1 ms" in phrase for phrase in trace.inferred)
 
 
 def test_outcomes_and_answers_that_nobody_recorded(tmp_path: Path) -> None:

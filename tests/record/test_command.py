@@ -105,7 +105,7 @@ def test_a_signal_leaves_no_server(number: signal.Signals, scratch: Path) -> Non
         ("zookeeper --endpoints 127.0.0.1:1", "pip install kazoo"),
         ("sql --url localhost:5432", "not the URL of a known kind"),
         ("sql --url mssql+pymssql://host/db", "driver is not installed"),
-        ("sql --url sqlite://", "in memory"),
+        ("sql --url sqlite://", "in-memory database"),
         ("sql --url sqlite:///a.db --isolation read-committed", "TK506"),
         ("postgres --url postgresql://host/db --faults kill", "only injects faults into servers that it started"),
         ("missing.py:Store", "FileNotFoundError"),

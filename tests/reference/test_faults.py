@@ -115,12 +115,12 @@ def test_a_schedule_from_a_file_happens_at_its_times(tmp_path: Path) -> None:
         ("[[fault]]\nat = '1s'\nfault = 'crahs'\nprocess = 'n1'", "TK403", "crash"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'", "TK406", "no process"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n1'\nrate = 1", "TK406", "rate"),
-        ("[[fault]]\nat = 1\nfault = 'crash'\nprocess = 'n1'", "TK406", "a time with its unit"),
+        ("[[fault]]\nat = 1\nfault = 'crash'\nprocess = 'n1'", "TK406", "a duration with a unit"),
         ("[[fault]]\nat = '1s'\nfault = 'crash'\nprocess = 'n9'", "TK406", "n9"),
-        ("[[fault]]\nat = '1s'\nfault = 'partition'\ngroups = ['n1']", "TK406", "lists of names"),
+        ("[[fault]]\nat = '1s'\nfault = 'partition'\ngroups = ['n1']", "TK406", "lists of process names"),
         ("[[fault]]\nat = '1s'\nfault = 'loss'\nrate = 'much'", "TK406", "fraction of messages"),
         ("fault = 3", "TK406", "[[fault]]"),
-        ("[[fault]]\nat = '1s'\nname = 'crash'", "TK406", "does not say which fault it is"),
+        ("[[fault]]\nat = '1s'\nname = 'crash'", "TK406", "does not name its fault"),
     ],
 )
 def test_a_file_that_is_no_schedule(text: str, code: str, words: str, tmp_path: Path) -> None:
@@ -142,7 +142,7 @@ def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_p
 
 
 def test_a_schedule_that_is_not_there() -> None:
-    with pytest.raises(TracekitError, match="cannot be read"):
+    with pytest.raises(TracekitError, match="cannot read"):
         RAFT.simulate(Simulation(5, faults=("nowhere.toml",)), None)
 
 

@@ -101,7 +101,7 @@ class TestFrames:
         ids=lambda thing: getattr(thing, "__name__", type(thing).__name__),
     )
     def test_nothing_but_data_is_made(self, thing: Any) -> None:
-        with pytest.raises(InvalidFrame, match="no class of protocols"):
+        with pytest.raises(InvalidFrame, match="not a class that protocols may send"):
             loads(pickle.dumps(thing, protocol=5))
 
     def test_no_code_runs(self, tmp_path: Path) -> None:

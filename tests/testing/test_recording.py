@@ -97,7 +97,7 @@ def test_keywords_refusals_and_timeouts() -> None:
     ("use", "message"),
     [
         (lambda store: store.clear(), "no built-in model has the operation clear"),
-        (lambda store: store.get("x", 0), r"is not get\(key\)"),
+        (lambda store: store.get("x", 0), r"does not match get\(key\)"),
         (lambda store: store.put("x", object()), "cannot be recorded"),
         (lambda store: (store.inc(7), store.get(7)), "seems to have none"),
     ],

@@ -196,9 +196,10 @@ class Outcome:
 
     @property
     def tally(self) -> str:
-        """``3 runs: 1 violated, 2 holds``."""
+        """``3 runs: 1 violated, 2 hold``."""
         numbers = self.statuses
-        each = ", ".join(f"{numbers[status]:,} {status}" for status in Status if numbers[status])
+        words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
+        each = ", ".join(f"{numbers[status]:,} {words.get(status, status)}" for status in Status if numbers[status])
         skipped = f"; {count(self.skipped, 'file')} skipped" if self.skipped else ""
         return f"{count(numbers.total(), 'run')}: {each}{skipped}"
 
