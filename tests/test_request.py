@@ -47,3 +47,60 @@ def test_settings_ask_by_name_too_and_unmatched_paths_are_noted(tmp_path, monkey
         'tracekit.toml: the path "rnus/*" in [[overrides]] matches no file',
     ]
     assert "rnus/*" in err
+
+
+MESSAGE = "a send ping message=1 peer=b time_ns=1\nb receive ping message=1 peer=a time_ns=2\n"
+
+
+def calls(*steps, invoked=True):
+    """One call after another, each given as client, function and value."""
+    lines = []
+    for number, (client, f, value) in enumerate(steps, 1):
+        call = f"f={f} key=x op={number}"
+        if invoked:
+            lines.append(f"{client} invoke {call} time_ns={10 * number}" + (f" value={value}" if f != "read" else ""))
+        lines.append(f"{client} ok {call} time_ns={10 * number + 5} value={value}")
+    return "\n".join(lines)
+
+
+STALE = (("a", "write", 1), ("a", "write", 2), ("a", "read", 1))
+
+
+@pytest.mark.parametrize(
+    ("history", "code"),
+    [
+        (calls(*STALE), 1),
+        (calls(*STALE, ("b", "nix", 0)), 3),
+        (calls(*STALE, invoked=False), 1),
+        (calls(*STALE[:2], ("a", "read", 2), invoked=False), 0),
+        (calls(("a", "checkout", 1), ("b", "nix", 0)), 0),
+    ],
+)
+def test_messages_do_not_pass_in_place_of_reads_and_writes(history, code):
+    assert tracekit.analyze(recording(MESSAGE + history)).exit_code == code
+
+
+@pytest.mark.parametrize(
+    "name", ["channel.fifo", "clock.physical", "timing.synchrony", "consistency.bounded-staleness"]
+)
+def test_a_named_check_without_its_declaration_is_unknown(name):
+    result = tracekit.analyze("raft-healthy", check=[name, "channel.delivery"])
+    assert result.exit_code == 3 and "declare" in result[name].reasons[0]
+
+
+@pytest.mark.parametrize("name", ["channel.*", "clock", "timing.leaders", "theory.system-model"])
+def test_a_glob_or_a_pure_measurement_needs_no_declaration(name):
+    assert tracekit.analyze("raft-healthy", check=[name, "channel.delivery"]).exit_code == 0
+
+
+def test_a_rule_without_events_does_not_deny_those_of_its_protocol():
+    (reason,) = tracekit.analyze("raft-healthy", check="raft.snapshot-safety")["raft.snapshot-safety"].reasons
+    assert reason == "the run has no events of the kind that this check examines"
+
+
+def test_a_setting_without_effect_is_noted(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "tracekit.toml").write_text("assume.initial = 5\n")
+    with pytest.raises(SystemExit):
+        main(["analyze", "raft-healthy"])
+    assert 'assume.initial has no effect; write model = "kv:initial=VALUE"' in capsys.readouterr().err

@@ -116,7 +116,7 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
     missed = [
         _nothing_examined(name, checks, ran, execution)
         for name, checks in wishes.items()
-        if checks.isdisjoint(answered)
+        if checks.isdisjoint(answered) or (_any_holds(results) and _cannot_decide(ran.get(name), execution))
     ]
     if not request.patterns:
         missed += _unmet_claims(request, ran, execution)
@@ -130,9 +130,21 @@ def _answered(results: Sequence[CheckResult]) -> set[str]:
     required check holds, there is no pass to withhold, and every check that ran keeps its own result.
     """
     examined = {r.check for r in results if r.verdict is not Verdict.NOT_APPLICABLE or _only_measures(r)}
-    passing = any(result.required and result.verdict is Verdict.HOLDS for result in results)
+    passing = _any_holds(results)
     protocols = {_family(r.check) for r in results if r.check in examined or not passing}.difference(ladder.FAMILIES)
     return examined | {result.check for result in results if _family(result.check) in protocols}
+
+
+def _any_holds(results: Sequence[CheckResult]) -> bool:
+    return any(result.required and result.verdict is Verdict.HOLDS for result in results)
+
+
+def _cannot_decide(result: CheckResult | None, execution: Execution) -> bool:
+    """Whether a check has no verdict for a reason that the user can fix, such as a bound that is not declared."""
+    if result is None or result.verdict is not Verdict.NOT_APPLICABLE:
+        return False
+    known = find_check(result.check)
+    return bool(known and known.why_not and known.why_not(execution))
 
 
 def _only_measures(result: CheckResult) -> bool:
@@ -170,6 +182,8 @@ def _nothing_examined(name: str, checks: Set[str], ran: Mapping[str, CheckResult
         sentence = "the run has events of this kind, but nothing in them could have broken the rule"
     elif of_clients and len(execution.operations):
         sentence = "the run's operations are not of a kind that this check examines"
+    elif any(c.family in families and c.applies(execution) for c in checks_about(execution.topics).values()):
+        sentence = "the run has no events of the kind that this check examines"
     else:
         sentence = (
             f"the run has no {'operations' if of_clients else listed(families, 'or') + ' events'} for this check "

@@ -59,7 +59,7 @@ def test_a_page_uses_american_spelling_and_tells_no_history(name):
     prose = re.sub(r"`[^`]*`|model-labelled", "", BLOCK.sub("", read_page(name)))
     british = r"\w*(?:olour|aviour|eighbour|onour|avour|icence|abelled|ancelled|ulfil\b)"
     british += r"|\w+(?:[gnmlr]is|lys)(?:ed?|ing|ation)\b"
-    words = set(re.findall(british, prose.lower())) - {"promise", "promised", "promising", "surprise", "surprising"}
+    words = set(re.findall(british, re.sub(r"\]\(.*?\)|promis|surpris|\baris", " ", prose.lower())))
     assert words == set()
     assert not re.findall(r"\b(?:6eb85e2|8ebfef3|decisions/)", prose)
 

@@ -285,7 +285,7 @@ def _fifo_declared(execution: Execution) -> bool:
 
 @channel_rule(
     "channel.fifo", "message", method="first receipts by channel", fields=("message", "peer"), measured=True,
-    declared=_fifo_declared,
+    declared=_fifo_declared, declaration="assume.channels.fifo = true",
 )  # fmt: skip
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""

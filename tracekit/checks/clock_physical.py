@@ -74,7 +74,7 @@ class Times(RowView):
 @rule(
     Times, "clock.physical", "receive", method="declared bounds on skew, over happens-before",
     fields=("time_ns", "message", "vclock"), allows_for_missing=True, columns=("time_ns",), measured=True,
-    applies=_applies, declared=_declared,
+    applies=_applies, declared=_declared, declaration="assume.bounds.skew_ns",
 )  # fmt: skip
 def physical(times: Times) -> Finding:
     """Physical clocks differ by no more than declared. This also measures their offsets and rates."""

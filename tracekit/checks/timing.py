@@ -110,7 +110,7 @@ class Delays(Channels):
 @rule(
     Delays, "timing.synchrony", "message", applies=messages_recorded, allows_for_missing=True, measured=True,
     fields=("true_time_ns", "time_ns", "message", "peer"),
-    declared=lambda execution: "delay_ns" in execution.trace.run.bounds,
+    declared=lambda execution: "delay_ns" in execution.trace.run.bounds, declaration="assume.bounds.delay_ns",
 )  # fmt: skip
 def synchrony(d: Delays) -> Finding:
     """Messages arrive within the declared bound: always, or from the declared time of stabilization on."""

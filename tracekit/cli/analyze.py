@@ -331,8 +331,8 @@ def command(
     inputs = analyst.read(sources, config, read_with_progress)
     advance("", 0, 0)
     runs = inputs.runs
-    unmatched = config.unmatched(list(sources.paths))
-    for note in (*inputs.notes, *(f"note: {note}" for note in unmatched)):
+    unused = config.unused(list(sources.paths))
+    for note in (*inputs.notes, *(f"note: {note}" for note in unused)):
         _warn(clean(note))
     if alone := unjoined_logs(runs, config):
         _warn(f"note: {len(alone)} single-process logs are checked separately. If they are one run, add --join")
@@ -345,7 +345,7 @@ def command(
             inputs.errors[paths[0]] = result
             _warn(str(result))
             continue
-        execution, result = result.execution, replace(result, notes=(*result.notes, *unmatched), execution=None)
+        execution, result = result.execution, replace(result, notes=(*result.notes, *unused), execution=None)
         run = CheckedRun(result, tuple(paths))
         checked.append(known.apply(run, widen=update_baseline) if known else run)
         if report and execution:

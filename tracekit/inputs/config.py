@@ -63,15 +63,18 @@ class Config:
         used = [f"{key} = {json.dumps(value)}" for key, value in written.items() if _field(key) not in self.given]
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
-    def unmatched(self, files: Sequence[str]) -> list[str]:
-        """A note for each path of an override that matches neither one of these files nor any other."""
+    def unused(self, files: Sequence[str]) -> list[str]:
+        """A note for each setting without effect, such as an override whose path matches no file, given or not."""
         root = self.path.parent
         patterns = (pattern for section in self.sections[1:] for pattern in section.paths)
-        return [
+        notes = [
             f'{self.path}: the path "{pattern}" in [[overrides]] matches no file'
             for pattern in patterns
             if not any(matches(file, [pattern], root) for file in files) and not matches_a_file(pattern, root)
         ]
+        if any("initial" in section.values.get("assume", {}) for section in self.sections):
+            notes.append(f'{self.path}: assume.initial has no effect; write model = "kv:initial=VALUE" instead')
+        return notes
 
     def join_section(self, file: str) -> Section | None:
         """The section that says whether this file is joined with others, unless the command line does."""

@@ -218,6 +218,7 @@ def rule(
     allows_for_missing: bool = False,
     measured: bool = False,
     declared: Callable[[Execution], bool] | None = None,
+    declaration: str = "",
     decides: Callable[[Execution], bool] = lambda execution: False,
     columns: tuple[str, ...] = (),
 ) -> Callable[[Callable[[ViewT], Finding]], Callable[[Execution, Options], CheckResult]]:
@@ -234,6 +235,7 @@ def rule(
     allows_for_missing: the rule accounts for missing events itself, so every broken case is a violation.
     measured, columns: see `Check`.
     declared: whether the run declares the bound or guarantee that a measured check judges. If not, it only measures.
+    declaration: the setting that declares it.
     decides: whether a measured check that needs no declaration is required in this run.
     """
     prefix = domain or name.partition(".")[0]
@@ -252,10 +254,18 @@ def rule(
             explained = _allow_for_gaps(execution, finding, matters, prefix, allows_for_missing)
             return _result(family, finding, explained, finding.unit or unit, needs, method)
 
+        def only_measures(execution: Execution) -> bool:
+            return declared is not None and not declared(execution)
+
+        def why_not(execution: Execution) -> str:
+            if declaration and occurs(execution) and only_measures(execution):
+                return f"the run does not declare what this check verifies; set {declaration} in tracekit.toml"
+            return ""
+
         occurs = applies or (lambda execution: domain_occurs(execution, prefix))
         return check(
             name, applies=occurs, columns=columns, measured=measured, declared=declared or decides,
-            only_measures=lambda execution: declared is not None and not declared(execution),
+            only_measures=only_measures, why_not=why_not,
         )(judge)  # fmt: skip
 
     return register

@@ -22,7 +22,7 @@ from tracekit.consistency.linearizability.picture import operations_around
 from tracekit.consistency.linearizability.readings import Judgement
 from tracekit.consistency.subhistories import Subhistories, of_keys, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
-from tracekit.history.models import ANY, fitting_models, why_none
+from tracekit.history.models import ANY, has_known_call, why_none
 from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_turn
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.guesses import Alternative, Guess
@@ -44,16 +44,17 @@ def _applies(execution: Execution) -> bool:
 
 
 def _required_by_default(execution: Execution) -> bool:
-    """Whether the check is required by default: the calls have a model, or the trace has nothing but calls.
+    """Whether the check is required by default: some model knows one of the calls, or the trace has nothing but calls.
 
+    One such call is enough. Otherwise a single unknown call would leave the verdict to the run's other events.
     Objects that only have to converge are exempt.
     """
     if converging(execution):
         return False
-    trace, asked = execution.trace, execution.options.model or execution.trace.run.model
-    calls = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO, Kind.FAULT)
-    invoked = trace.is_kind(Kind.INVOKE).any() and (asked or fitting_models(execution.operations))
-    return bool(invoked) or bool(calls.all())
+    trace = execution.trace
+    if execution.options.model or trace.run.model or has_known_call(execution.operations):
+        return True
+    return bool(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO, Kind.FAULT).all())
 
 
 @client_check("consistency.linearizable", _applies, columns=("f",), measured=True, declared=_required_by_default)

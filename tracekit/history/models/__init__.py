@@ -7,7 +7,7 @@ encodes a history of either form as integers, so one search serves both.
 
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls, Space
 from tracekit.history.models.assignments import APPEND, CAS, FUNCTIONS, READ, WRITE, assignments_of, functions_of
-from tracekit.history.models.choice import MODELS, OPTIONS, Choice, choose, fitting_models, parse_model, why_none
+from tracekit.history.models.choice import MODELS, OPTIONS, Choice, choose, has_known_call, parse_model, why_none
 from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification
 from tracekit.history.models.steps import States, calls_of
 from tracekit.history.models.values import ABSENT, Record, Values
@@ -16,7 +16,7 @@ from tracekit.history.operations import Operations
 __all__ = [
     "ABSENT", "ANY", "APPEND", "CAS", "COMPUTED", "FUNCTIONS", "MODELS", "OPTIONS", "READ", "UNANSWERED", "UNKNOWN",
     "WRITE", "Actions", "Calls", "Choice", "Model", "Record", "Refused", "Space", "Specification", "States", "Values",
-    "actions_of", "choose", "fitting_models", "functions_of", "parse_model",
+    "actions_of", "choose", "functions_of", "has_known_call", "parse_model",
     "why_none",
 ]  # fmt: skip
 

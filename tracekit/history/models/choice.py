@@ -259,6 +259,15 @@ def fitting_models(operations: Operations) -> list[str]:
     return [*cells, *(m.name for m in fitting if m.make is not None and not (cells and recorded <= {"read", "get"}))]
 
 
+def has_known_call(operations: Operations) -> bool:
+    """Whether a built-in model supports at least one of a history's calls."""
+    return not recorded_functions(operations).isdisjoint(_known_functions())
+
+
+def _known_functions() -> set[str]:
+    return {name for model in MODELS.values() for name in model.functions or ()}
+
+
 def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
     """Why no single model fits the recorded calls, and what to do about it.
 
@@ -268,7 +277,7 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
     if several:
         why = f"the operations fit several models: {listed(several)}"
         return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"
-    known = {name for model in MODELS.values() for name in model.functions or ()}
+    known = _known_functions()
     strange = sorted(recorded - known) or sorted(recorded)
     why = f"no model supports {'' if recorded - known else 'all of '}{listed([f'`{name}`' for name in strange[:4]])}"
     step = "--model file.py:NAME, a model of your own (tracekit explain models)"
