@@ -132,7 +132,7 @@ def test_durations(skew: Any) -> None:
         ([*STALE, ("a", "get")], {}, "operation 3"),
         ([("a", "get", "x", 1, 5, 4)], {}, "ends before it starts"),
         ([("a", "get", "x", 1, None, 4)], {}, "has no start"),
-        ([("a", "get", "x", 1, "9", "10")], {}, "no times"),
+        ([("a", "get", "x", 1, "9", "10")], {}, "not times"),
         ([("a", "get", "x", object(), 1, 2)], {}, "type object cannot be recorded"),
         ([("a", "get", "x", 1, 1, 2, "timeout")], {}, "not ok, fail or info"),
     ],

@@ -161,7 +161,7 @@ def test_a_receive_without_send_is_excused_where_the_send_may_be_missing() -> No
     for rows, coverage, why in (
         (orphan, {}, "the start or end of a may not be recorded"),
         (orphan, WHOLE | {"a": {"start": False, "end": True}}, "the start or end of a may not be recorded"),
-        (orphan[1:], WHOLE, "no events are recorded for its process"),
+        (orphan[1:], WHOLE, "the other process has no recorded events"),
         ([{**other[0], "kind": "internal"}, orphan[1]], WHOLE, "a records no send of m"),
         ([{**other[0], "name": "ping"}, {**orphan[1], "name": "pong"}], WHOLE, "a records no send of pong"),
         ([other[0], {**orphan[1], "name": None}], WHOLE, "a may leave out some kinds of messages"),

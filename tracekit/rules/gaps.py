@@ -300,7 +300,7 @@ class DeclaredWhole:
         run, outline = whole_run(self.execution), self.trace.outline
         rows = run.program_order.of_process(process) if 0 <= process < len(run.trace.processes) else ()
         if not len(rows):
-            return _missing("no events are recorded for its process")
+            return _missing("the other process has no recorded events")
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
             hint = "if the log is complete, declare that with `coverage` in tracekit.run"
