@@ -36,7 +36,7 @@ class TracekitError(Exception):
     summary: one sentence without a full stop.
     at: the place: a file, ``file, line 4``, an option.
     found, want, help: what was there, what was expected, and what to do next. Each may span lines.
-    near: known names that resemble a mistyped one. If there are any, they are printed in place of `want`.
+    near: known names that resemble a mistyped one. If there are any, they replace `want`.
     kind: narrows down the code, so that no caller has to read the summary.
     """
 
@@ -57,7 +57,7 @@ class TracekitError(Exception):
         self.summary = summary
         self.at = at
         self.found = found
-        self.want = want
+        self.want = ", ".join(near) or want
         self.help = help
         self.kind = kind
         self.near = tuple(near)
@@ -68,8 +68,8 @@ class TracekitError(Exception):
 
     def __str__(self) -> str:
         lines = [f"error[{self.code}]: {self.summary}"]
-        wanted = {"did you mean:": ", ".join(self.near)} if self.near else {"expected:": self.want}
-        parts = {"at:": self.at, "found:": self.found, **wanted, "help:": self.help}
+        wanted = "did you mean:" if self.near else "expected:"
+        parts = {"at:": self.at, "found:": self.found, wanted: self.want, "help:": self.help}
         width = max(len(label) for label, text in parts.items() if text or label == "found:")
         for label, text in parts.items():
             if text:
