@@ -37,7 +37,7 @@ def validate(design: Design, simulation: Simulation) -> None:
             "invalid workload",
             at="--clients, --operations",
             found=f"{simulation.clients} clients, {simulation.operations} operations",
-            want="1 at least 1 client, and 0 or more operations",
+            want="at least 1 client, and 0 or more operations",
         )
     for name, value in simulation.settings.items():
         _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")

@@ -15,7 +15,7 @@ MAX_TRIES, MAX_LINE = 200, 4000
 
 
 def signatures(mapping: str) -> list[tuple[str, str]]:
-    """Returns the entries of the table [recognize], each a phrase and a pattern for its line.
+    """Returns the entries of the table [recognise], each a phrase and a pattern for its line.
 
     Every start of tracekit asks for these, so they are cut out of the text without parsing the rest.
     """

@@ -71,7 +71,7 @@ EVENTS = {
     "commit.decision_response": "The response to a decision request: a decision, or else the responder's state.",
     "commit.elected": "The receiver is told that it is the new coordinator of the transaction.",
     "commit.state_request": "A new coordinator asks for the state of the transaction.",
-    "The response to a state request.": "The answer to that.",
+    "commit.state_response": "The response to a state request.",
     "commit.outcome": "The client is told the outcome of its transaction.",
 }
 

@@ -161,7 +161,7 @@ class HybridClocks(LogicalClocks):
         else:
             expected = f"at least {reading}" if code == BEHIND else f"at most {max(reading, before)}"
             heard = (
-                f" , and the largest time that it had seen was {before} ({self.event(cause)})" if code == AHEAD else ""
+                f", and the largest time that it had seen was {before} ({self.event(cause)})" if code == AHEAD else ""
             )
             right, why = f"({expected}, …)", f" The clock of {self.process(row)} showed {reading}{heard}."
         sentence = self.should_be(row, "hybrid time", stamp, right) + why
