@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 import tracekit
+from tests.manual import ROOT
 from tests.queries.test_sql import printed
-from tests.test_api import DOCS, STALE
+from tests.test_api import STALE
 from tracekit import CheckFailed, Recorder, TracekitError, assert_holds
 
 
@@ -51,7 +52,7 @@ def test_the_reasons_of_a_cycle_are_told_everywhere(tmp_path: Path) -> None:
 
 
 def test_sql_runs_monitors() -> None:
-    monitor = f"--monitor={DOCS / 'examples/monitors/one_leader.py'}"
+    monitor = f"--monitor={ROOT / 'docs/examples/monitors/one_leader.py'}"
     assert "both led term 4" in printed(
         "sql", "raft-two-leaders-in-term", "from violations", "--check=monitor", monitor
     )

@@ -121,7 +121,7 @@ def test_what_nobody_requires_is_left_out_where_it_is_much_work(monkeypatch: pyt
     found = analyze(stale)
     names = {c.check for c in found.checks}
     assert names & ladder.RELATED == {"consistency.linearizable"}
-    [told] = [phrase for phrase in found.not_checked if "much work" in phrase]
+    [told] = [phrase for phrase in found.not_checked if "(expensive, " in phrase]
     assert "consistency.causal" in told and "session.monotonic-reads" in told
     assert "consistency.causal" in by_name(analyze(stale, everything=True).checks)
     asked = by_name(analyze(stale, expect="causal").checks)

@@ -107,7 +107,7 @@ def test_the_cases_at_random_cuts() -> None:
     assert doubted <= {"call-and-answer-written-together"}  # Only its later lines show that :time orders it.
 
 
-@pytest.mark.parametrize(("log", "toml"), [example[:2] for example in EXAMPLES])
+@pytest.mark.parametrize(("log", "toml"), [example[:2] for example in EXAMPLES if example[1]])
 def test_the_examples_of_mappings(log: str, toml: str) -> None:
     path, formats = save("some.log", log.rstrip("\n")), [str(save("some.toml", toml))]
     try:

@@ -120,7 +120,7 @@ def test_the_day_and_the_zone_are_guesses_until_they_are_declared() -> None:
     declared = check(mapping("%H:%M:%S.%f", 'date = 2026-03-04\nzone = "+01:00"'), lines)
     assert declared.exit_code == 0 and "times without" not in str(declared)
     for wrong in ('date = "yesterday"', 'zone = "Berlin"', "in_order = 1"):
-        with pytest.raises(TracekitError, match="invalid value for `(date|zone)`"):
+        with pytest.raises(TracekitError, match=f"invalid value for `{wrong.split()[0]}`"):
             check(mapping("iso", wrong), lines)
 
 

@@ -194,7 +194,7 @@ def _measurements_block(result: Result, width: int) -> str:
     facts = measured(result, verbose=True)
     if not facts:
         return ""
-    lines, before = [f"{'MEASURED':<{LABEL}}for information; these do not affect the verdict"], ""
+    lines, before = [f"{'MEASURED':<{LABEL}}these do not affect the verdict"], ""
     for family, fact in facts:
         first, *rest = wrapped(clean(fact), width - FAMILY - 4)
         lines.append(f"  {family if family != before else '':<{FAMILY - 1}} {first}")
