@@ -119,7 +119,7 @@ def test_second_completions_are_problems_and_no_operations() -> None:
             False,
         ),
         (("time_ns",), Run(bounds={"skew_ns": 5}), "real time: clocks that differ by at most 5 ns (declared)", False),
-        ((), None, "real time: file order (assumed: one recorder)", True),
+        ((), None, "real time: file order (assumed to come from one recorder)", True),
     ],
 )
 def test_what_real_time_rests_on(columns: tuple[str, ...], run: Run | None, text: str, assumed: bool) -> None:

@@ -421,7 +421,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     recorded = [(name, column) for name, column in candidates if column is not None and column.has(rows).any()]
     whole = [(name, c) for name, c in recorded if c.valid is None or c.valid[client_rows(trace)].all()]
     if not recorded:
-        source = TimeSource(None, "file order (assumed: one recorder)", assumed=True)
+        source = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None
     name, column = (whole or recorded)[0]
     assert column is not None

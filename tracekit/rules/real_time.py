@@ -70,7 +70,7 @@ class RealTime:
         elif self.total:
             text = "the simulator's clock"
         elif in_file_order and not self.clock:
-            self._time, self.total, text = timeline.rows, True, "file order (assumed: one recorder)"
+            self._time, self.total, text = timeline.rows, True, "file order (assumed to come from one recorder)"
         self.text = Statement(Assumed.REAL_TIME, text)
         if self.assumed and not self.total:
             self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
