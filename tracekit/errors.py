@@ -28,13 +28,13 @@ class ErrorKind(StrEnum):
 
 
 class TracekitError(Exception):
-    """A broken file or a wrong argument. A violated property is a value, never an exception.
+    """Raised for an unreadable file or a wrong argument. A violation is part of the result, never an exception.
 
     Parameters
     ----------
     code: ``TK`` and three digits, stable between releases.
     summary: one sentence without a full stop.
-    at: the place: a file, ``file, line 4``, an option.
+    at: the location, such as a file, ``file, line 4`` or an option.
     found, want, help: what was there, what was expected, and what to do next. Each may span lines.
     near: known names that resemble a mistyped one. If there are any, they replace `want`.
     kind: narrows down the code, so that no caller has to read the summary.

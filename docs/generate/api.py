@@ -104,7 +104,7 @@ def _docstring(value: Any) -> Iterator[str]:
         elif section := re.match(r"(\w+)\n-+\n", paragraph):
             yield f"**{section[1]}**"
             yield _items(paragraph[section.end() :])
-        elif re.match(r"- |\w+(, \w+)*: ", paragraph):
+        elif re.match(r"- |[a-z_]+(, \w+)*: ", paragraph):
             yield _items(paragraph)
         elif paragraph:
             yield _prose(paragraph)

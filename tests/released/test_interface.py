@@ -119,5 +119,5 @@ def test_violations_are_named_and_counted_as_baselines_store_them(sample):
 
 
 def test_the_manual_lists_every_code():
-    manual = surface.MANUAL.read_text("utf-8")
+    manual = surface.MANUAL.with_name("json.md").read_text("utf-8")
     assert [code for kind in Code.__subclasses__() for code in kind if f"`{code}`" not in manual] == []

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import sys
 import textwrap
+from pathlib import Path
 
 import click
 
@@ -54,7 +55,7 @@ def command(name: str | None) -> None:
         hints = (f"see also: {shell.command('explain', page)}" for page in namesakes)
         click.echo("\n".join([text, *hints, next_step]) if namesakes else entry)
     elif namesakes:
-        click.echo(_manual_page(namesakes[0]))
+        click.echo(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
     else:
         raise TracekitError(
             "TK303",
@@ -81,9 +82,9 @@ def _shortest_name(page: str) -> str:
     return next((name for name in endings if find_pages(name)[0] == page and not _entry(name)), page)
 
 
-def _manual_page(name: str) -> str:
-    text = read_page(name)
-    linked = linked_pages(text, manual()[name])
+def _with_links(text: str, page: Path) -> str:
+    """Some text of a page. A terminal cannot follow links, so there it ends with the names of the linked pages."""
+    linked = linked_pages(text, page)
     if not linked or not sys.stdout.isatty():
         return _formatted(text)
     related = textwrap.fill(", ".join(map(_shortest_name, linked)), width() - len(INDENT), break_on_hyphens=False)
@@ -108,7 +109,7 @@ def _entry(name: str) -> str | None:
     if name in checks():
         return _check_page(name)
     if name.upper() in pages("errors"):
-        return _formatted(f"{name.upper()}: {pages('errors')[name.upper()].summary}")
+        return _with_links(f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors"))
     if name in models():  # a workload may be named after the anomaly that it looks for, or after a check
         anomaly = pages("anomalies").get(name)
         namesakes = _section("The anomaly", _formatted(anomaly.summary, INDENT) if anomaly else "")
@@ -177,7 +178,7 @@ def _protocol_page(name: str) -> str:
 
     entry = protocols()[name]
     mutants = "\n".join(
-        f"{m.name}\n    breaks the rule: {m.breaks}\n    caught by {m.caught_by}" for m in entry.mutants
+        f"{m.name}\n    breaks the rule that {m.breaks}\n    caught by {m.caught_by}" for m in entry.mutants
     )
     faults = "\n".join(f"{fault}: {meaning}" for fault, meaning in entry.faults.items())
     return (

@@ -40,11 +40,11 @@ STORED = ("history.edn", "history.edn.gz", "history.txt", "history.txt.gz", "jep
 
 
 def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None = None) -> Trace:
-    """The one execution of a file.
+    """Reads the run in a file. The parameters are those of `read_traces`.
 
     Raises
     ------
-    TracekitError: as `read_traces`; TK206 where the file holds several executions.
+    TracekitError: as for `read_traces`, or TK206 if the file holds several runs.
     """
     traces = read_traces(path, format)
     if len(traces) != 1:
@@ -61,18 +61,18 @@ def read_trace(path: str | os.PathLike[str], format: str | Sequence[str] | None 
 def read_traces(
     path: str | os.PathLike[str], format: str | Sequence[str] | None = None, progress: Progress | None = None
 ) -> list[Trace]:
-    """Every execution of a file, in its order.
+    """Reads every run in a file, in order.
 
     Parameters
     ----------
     path: a file; ``-`` for standard input, or a pipe; a folder or an archive with a Jepsen test or a partitioned table;
-        or, where there is no such file, the name of a sample.
-    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one; of several
-        the one that leaves fewest rows out; None: recognized by content.
+        or, if there is no such file, the name of a sample.
+    format: a name from ``tracekit list formats``, a mapping file ``*.toml``, or ``infer`` to draft one. If you give
+        several, the one that skips the fewest rows is used. By default, the format is detected from the content.
 
     Raises
     ------
-    TracekitError: TK1xx for native files; TK201 where the content is of no known format, or of several; TK202 for an
+    TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
         unknown format name; TK2xx from a format's reader.
     """
     file = as_file(existing(path))

@@ -26,11 +26,11 @@ CATALOGUE = {"show", "information_schema", "duckdb_views", "duckdb_columns"}
 
 
 def sql(source: Result | Source | Execution, query: str, **settings: Unpack[Settings]) -> pd.DataFrame:
-    """The answer to a query over the views events, messages, operations, transactions and violations.
+    """Runs a query on the views events, messages, operations, transactions and violations. Returns a pandas table.
 
     Parameters
     ----------
-    source: a result; or, with `settings`, what `analyze` takes. Checks run only if the query mentions violations.
+    source: a result, or any source that `analyze` takes. Checks run only if the query mentions violations.
     query: DuckDB's SQL, with ``precedes(a, b)`` and ``concurrent(a, b)``. It may read and write files.
 
     Raises

@@ -42,7 +42,7 @@ class Page:
 
 
 def show(source: Result | Source, **settings: Unpack[Settings]) -> Page:
-    """The report of a result, or of `analyze` on the arguments. Use it as the last line of a notebook cell."""
+    """Displays the HTML report in a notebook, if it is a cell's last line. Takes a result or `analyze`'s arguments."""
     result = result_of(source, settings)
     return Page(result, result.require_execution())
 

@@ -112,7 +112,7 @@ def format_of(path: Path) -> str:
 
 
 def shrink(source: Source | Execution, *, anonymize: bool = False, **settings: Unpack[api.Settings]) -> Excerpt:
-    """Finds the smallest excerpt of a run that still shows its first violation.
+    """Finds a minimal excerpt of a run that still shows its first violation.
 
     Parameters
     ----------

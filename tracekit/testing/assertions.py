@@ -18,7 +18,9 @@ LINEARIZABLE = "consistency.linearizable"
 
 
 def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings]) -> Result:
-    """Asserts that a run passes the checks that `patterns` name, ``"raft.*"``. The rest is as in `tracekit.analyze`.
+    """Asserts that a run passes the checks that match `patterns`, such as ``"raft.*"``.
+
+    The source and the keywords are those of `tracekit.analyze`.
 
     Raises
     ------

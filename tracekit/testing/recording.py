@@ -45,7 +45,7 @@ class Pending:
 class Recording:
     """Records a test, and checks it at the end of a ``with`` block. pytest's fixture `recorder` is one.
 
-    Child processes can use it, and what it has wrapped, after a fork or by pickling. Other programs use `inherited`.
+    Child processes can use it and its wrapped clients, after a fork or by pickling. Other programs use `inherited`.
 
     Parameters
     ----------
@@ -53,7 +53,7 @@ class Recording:
 
     Attributes
     ----------
-    folder: temporary. Every ``*.jsonl`` in it (docs/guides/recording.md) is the log of a process of this run.
+    folder: a temporary folder. Every ``*.jsonl`` file in it is read as the log of a process.
     """
 
     def __init__(self, **settings: Unpack[Settings]) -> None:
@@ -87,7 +87,7 @@ class Recording:
         return cls.__new__(cls)._attach(Path(os.environ[VARIABLE]), pid=0)
 
     def require(self, **settings: Unpack[Settings]) -> None:
-        """Says what to check, with the keywords of `tracekit.analyze`. Default for calls: linearizability."""
+        """Says what to check, with the keywords of `tracekit.analyze`. By default, calls must be linearizable."""
         settings_of(settings)
         self._settings.update(settings)
         self._checked_bytes = -1
@@ -180,7 +180,7 @@ class Recording:
         return replace(execution_of(logs, {}).trace, path=history.path)
 
     def check(self) -> Result:
-        """Checks now. Raises `CheckFailed` unless the run holds; a run in which no call succeeded does not."""
+        """Checks the calls so far. Raises `CheckFailed` unless the run holds, and also if no call has succeeded."""
         self._close_recorders()
         self._checked_bytes = self._size
         trace, settings = self.trace(), self._settings.copy()

@@ -22,7 +22,7 @@ __tracebackhide__ = True
 
 
 class Workload(RuleBasedStateMachine):
-    """A state machine whose rules `start` calls of what `recorder` has wrapped. Each example is checked at its end.
+    """A Hypothesis state machine whose rules `start` calls on wrapped clients. Each example is checked at its end.
 
     Parameters
     ----------
@@ -53,7 +53,7 @@ class Workload(RuleBasedStateMachine):
     @precondition(lambda self: self._tasks)
     @rule()
     def tick(self) -> None:
-        """Every call under way runs until it next waits."""
+        """Runs every pending call until it next waits."""
         loop = self._runner.get_loop()
         loop.call_soon(loop.stop)
         loop.run_forever()
