@@ -30,7 +30,7 @@ def test_the_example_shows_what_the_check_finds(name: str) -> None:
 def test_every_error_code_is_explained() -> None:
     root = Path(__file__).parents[2]
     sources = [
-        path.read_text("utf-8") for room in ("tracekit", "reference_impls") for path in (root / room).rglob("*.py")
+        path.read_text("utf-8") for name in ("tracekit", "reference_impls") for path in (root / name).rglob("*.py")
     ]
     raised = {code for source in sources for code in re.findall(r'"(TK\d{3})"', source)}
     assert raised == set(pages("errors"))
