@@ -86,7 +86,7 @@ def check_commands() -> None:
     topics = {"errors", "manual"}
     for path, text in (pair for package in packages for pair in texts_for_users(package)):
         assert not re.search(r"(?<![\w/])docs/[\w/-]+\.md", text), f"{path} names a file that only a checkout has"
-        topics |= {*re.findall(r"tracekit\s+explain\s+([a-z][\w./-]*\w)", text), *re.findall(r"\bTK\d{3}\b", text)}
+        topics |= {*re.findall(r"tracekit\s+explain +([a-z][\w./-]*\w)", text), *re.findall(r"\bTK\d{3}\b", text)}
     assert {"mapping", "models", "trace-format", "TK101"} <= topics
     for topic in sorted(topics):
         code, output = run("explain", topic)

@@ -46,7 +46,9 @@ def shell(command: str, folder: Path) -> subprocess.CompletedProcess[str]:
     """Runs a command line in which ``tracekit`` and ``python`` are this checkout's, on a terminal of 100 columns."""
     with tempfile.TemporaryDirectory() as programs:
         script = Path(programs, "tracekit")
-        script.write_text(f"#!{sys.executable}\nfrom tracekit.__main__ import run\nrun()\n")
+        script.write_text(
+            f"#!{sys.executable}\nfrom tracekit.__main__ import run\nif __name__ == '__main__':\n    run()\n"
+        )
         script.chmod(0o755)
         path = os.pathsep.join([programs, str(Path(sys.executable).parent), os.environ["PATH"]])
         env = {**os.environ, "PATH": path, "PYTHONPATH": str(ROOT), "COLUMNS": "100"}

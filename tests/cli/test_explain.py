@@ -43,6 +43,11 @@ def test_a_page_opens_by_its_name(name, title):
     assert explain(name).startswith(f"# {title}\n")
 
 
+def test_every_topic_that_the_manual_names_exists():
+    names = {name for page in manual() for name in re.findall(r"`tracekit\s+explain\s+([a-z].*?)`", read_page(page))}
+    assert len(names) > 5 and all(map(explain, names))
+
+
 def test_a_name_that_is_also_a_page_points_to_it():
     assert "see also: tracekit explain reference/formats/shiviz\n" in explain("shiviz")
 

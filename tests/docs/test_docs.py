@@ -13,6 +13,7 @@ from tracekit.cli.main import tracekit_command
 from tracekit.pages.manual import linked_pages, manual, read_page
 
 TOP = [ROOT / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md")]
+MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 
 
 @pytest.mark.parametrize("name", PAGES)
@@ -21,7 +22,7 @@ def test_generated_pages_are_current(name):
 
 
 def test_links_lead_somewhere():
-    pages = [*TOP, *manual().values()]
+    pages = [*TOP, *MANUAL]
     links = [(page, link) for page in pages for link in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text("utf-8"))]
     assert links and [(page.name, link) for page, link in links if not (page.parent / link).exists()] == []
 
@@ -43,20 +44,20 @@ def test_every_page_is_within_two_clicks_of_the_index():
 
 
 def test_the_readme_links_to_the_most_common_tasks():
-    linked = linked_pages(TOP[0].read_text("utf-8"), TOP[0])
+    linked = re.findall(r"\]\(docs/(.+?)\.md", TOP[0].read_text("utf-8"))
     assert {"reference/formats/jepsen", "guides/log-formats", "getting-started/report", "guides/pytest"} <= set(linked)
 
 
 def test_the_manual_is_short():
-    """Generated pages and the lists of checks, anomalies and errors grow with the code, so they do not count."""
-    lists = [*PAGES, "mutants.md", "anomalies.md", "errors.md", *REFERENCE.glob("checks/*")]
-    pages = set(manual().values()) - {REFERENCE / name for name in lists}
+    """Generated pages, and those of the checks and their anomalies, do not count."""
+    lists = [*PAGES, "mutants.md", "anomalies.md", *REFERENCE.glob("checks/*")]
+    pages = set(MANUAL) - {REFERENCE / name for name in lists}
     assert sum(len(page.read_text("utf-8").split()) for page in pages) <= 35_000
 
 
 @pytest.mark.parametrize("name", manual())
 def test_a_page_uses_american_spelling_and_tells_no_history(name):
-    prose = re.sub(r"`[^`]*`|model-labelled", "", BLOCK.sub("", read_page(name)))
+    prose = re.sub(r'`[^`]*`|"[^"]*"|model-labelled|no-behaviour', "", BLOCK.sub("", read_page(name)))
     british = r"\w*(?:olour|aviour|eighbour|onour|avour|icence|abelled|ancelled|ulfil\b)"
     british += r"|\w+(?:[gnmlr]is|lys)(?:ed?|ing|ation)\b"
     words = set(re.findall(british, re.sub(r"\]\(.*?\)|promis|surpris|\baris", " ", prose.lower())))

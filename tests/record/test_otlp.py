@@ -58,7 +58,7 @@ def test_the_stale_cache_of_the_shop_is_found(tmp_path: Path) -> None:
         "critical path",
         "1 of 4 requests failed",
         "stock GET: no such item",
-        "1 call tried again",
+        "1 call retried",
     ):
         assert fact in said
     assert analyze(read_trace(output, str(MAPPING))).verdict is Verdict.VIOLATED

@@ -120,7 +120,7 @@ def test_where_clocks_agree_events_stand_in_time() -> None:
 
 
 def test_the_time_axis_is_named() -> None:
-    for column, label in (("true_time_ns", "simulator"), ("time_ns", "processes"), ("index", "index")):
+    for column, label in (("true_time_ns", "simulator"), ("time_ns", "own clock"), ("index", "index")):
         builder = TraceBuilder(["a"])
         builder.add({"process": "a", "kind": "internal", column: 100})
         builder.add({"process": "a", "kind": "internal", column: 350})

@@ -61,7 +61,7 @@ def command(name: str | None) -> None:
             "TK303",
             f"unknown topic {name}",
             near=nearest(name, completion.pages(), 5),
-            help="tracekit explain lists the topics",
+            help="omit the name to list all topics",
         )
 
 

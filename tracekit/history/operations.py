@@ -79,7 +79,12 @@ class TimeSource:
     def text(self) -> Statement:
         """The assumption that results list."""
         if self.column is None:
-            return Guess(Assumed.REAL_TIME, "real time: file order", "assumed: one recorder", "record time_ns or index")
+            return Guess(
+                Assumed.REAL_TIME,
+                "real time: file order",
+                "assumed to come from one recorder",
+                "record time_ns or index",
+            )
         if self.assumed:
             return Guess(Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION")
         return Statement(Assumed.REAL_TIME, f"real time: {self.description}")

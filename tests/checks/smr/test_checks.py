@@ -40,7 +40,7 @@ def test_two_commands_at_one_index() -> None:
     )
     (again,) = check(trace_of([apply("a", 1, "x"), row("a", "smr.restart", "restart"), apply("a", 1, "y")]),
                      "slot-agreement").violations  # fmt: skip
-    assert "at two times" in again.summary
+    assert "at two different times" in again.summary
     liar = trace_of([apply("a", 1, "x"), apply("b", 1, "y"), apply("c", 1, "x")], byzantine=("b",))
     assert check(liar, "slot-agreement").verdict is Verdict.HOLDS
 
