@@ -3,10 +3,9 @@
 It takes half an hour, or less if you name protocols.
 
 It prints one Markdown table per protocol, with a row for the correct protocol and for each mutant, and a column for
-each
-check that some run violates. A cell counts the runs that violate the check. The check that the mutant names is in bold.
-Every mutant runs with at least ten seeds, and then until its check has caught it, up to fifty. The exit code is 0 if
-every mutant was caught by the check that it names, and the correct protocol by none.
+each check that some run violates. A cell counts the runs that violate the check. The check that the mutant names is in
+bold. Every mutant runs with at least ten seeds, and then until its check has caught it, up to fifty. The exit code is 0
+if every mutant was caught by the check that it names, and the correct protocol by none.
 """
 
 from __future__ import annotations

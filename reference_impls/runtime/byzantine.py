@@ -1,9 +1,8 @@
 """Byzantine processes. An honest process runs inside each, and a strategy decides what it actually sends.
 
 Messages are authenticated, as the papers assume: the runtime tells the receiver who sent a message, and a nested
-message
-carries the name of its signer. A strategy may say anything in its own name and may forward what it has received, but it
-never forges a message from an honest process.
+message carries the name of its signer. A strategy may say anything in its own name and may forward what it has
+received, but it never forges a message from an honest process.
 
 A strategy's docstring is shown to users as the help for its setting.
 """

@@ -120,8 +120,7 @@ class Simulator:
         """Runs to the end.
 
         The cyclic garbage collector is disabled meanwhile. Rows live for the whole run and contain no cycles, and
-        scanning them
-        repeatedly would take a quarter of the time.
+        scanning them repeatedly would take a quarter of the time.
         """
         heap = self._heap
         collecting = gc.isenabled()

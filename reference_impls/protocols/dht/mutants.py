@@ -18,8 +18,7 @@ class OriginalNode(ChordNode):
     """Joins and repairs as in the papers before Zave's.
 
     A joining node knows only its successor until it stabilizes. It adopts its successor's predecessor, and any node
-    that
-    notifies it, without checking that they are alive.
+    that notifies it, without checking that they are alive.
     """
 
     def __init__(

@@ -14,6 +14,9 @@ Fencing tokens are Chubby's sequencers (section 2.4); see also Kleppmann, "How t
 * `storage.py`: the resource. It rejects a write whose token is below one that it has accepted. This is the only place
   that can stop a client which was paused for longer than its lease.
 
+At most one change is stored but not yet revealed when a leader takes over, so repeating the last one closes any gap in
+the recording. Clients record no operations, because a lease can expire without a release, which no mutex allows.
+
 Clocks run within 10% of the true rate and are never set. A clock that jumps breaks the assumption behind leases.
 
 Not implemented from Chubby: sessions and KeepAlives (each lock has its own lease here), files and their contents,

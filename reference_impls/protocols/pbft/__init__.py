@@ -9,8 +9,7 @@ carries its signer's name, and no process ever forges one. A certificate is ther
 names its signer, because replicas forward it.
 
 n replicas tolerate f = (n - 1) // 3 Byzantine ones. The paper has n = 3f + 1 and quorums of 2f + 1. For any other n,
-the
-quorum is the smallest size at which any two quorums share f + 1 replicas.
+the quorum is the smallest size at which any two quorums share f + 1 replicas.
 
 Differences from the paper:
 

@@ -3,8 +3,7 @@
 It has the form given by Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems", 1987,
 section 7.5, and comments name that book's rules. Between the votes and the commit is a phase in which everybody learns
 that all have voted yes. No process can therefore have committed while an operational one is still uncertain.
-Operational
-processes never wait for a failed one: they elect a new coordinator, which decides from their states.
+Operational processes never wait for a failed one: they elect a new coordinator, which decides from their states.
 
 Correctness depends on the book's assumptions. Sites fail only by crashing, there is no message loss or partition, and
 delays have a known bound, so that a timeout means a failure. If an assumption is broken, two sites may decide
