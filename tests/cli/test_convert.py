@@ -46,7 +46,7 @@ class TestJoining:
         done = tracekit("analyze", "n1.jsonl", "n2.jsonl", "--separate")
         assert done.returncode == 3
         assert done.stdout.count("why: 3 of 3 messages cannot be checked") == 2
-        assert " ".join(done.stdout.split()).count("is recorded, but the other process has no recorded events") >= 2
+        assert " ".join(done.stdout.split()).count("is recorded, but the other process has no recorded events") == 4
         assert tracekit("analyze", "n1.jsonl", "n2.jsonl").returncode == 0
 
     @pytest.mark.parametrize("name", ["run.jsonl", "run.csv", "run.shiviz", "run.log", "run.ndjson"])

@@ -15,7 +15,7 @@ def both(trace, check, rows, horizon=0, cut=""):
     pairs = compare(trace, rows, horizon, check=(check,))
     outcomes(pairs)
     (pair,) = (pair for pair in pairs if pair.check == check)
-    assert any(name.startswith(cut or ("by ", "by time")) for name in pair.cuts), pair.cuts
+    assert any(name.startswith(cut or "by ") for name in pair.cuts), pair.cuts
     return pair
 
 
