@@ -10,6 +10,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
 from tracekit.inputs.samples import GROUPS, samples
@@ -46,6 +47,10 @@ def test_a_page_opens_by_its_name(name, title):
 def test_every_topic_that_the_manual_names_exists():
     names = {name for page in manual() for name in re.findall(r"`tracekit\s+explain\s+([a-z].*?)`", read_page(page))}
     assert len(names) > 5 and all(map(explain, names))
+
+
+def test_every_name_that_completes_opens():
+    assert all(map(explain, completion.pages()))
 
 
 def test_a_name_that_is_also_a_page_points_to_it():

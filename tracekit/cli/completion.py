@@ -62,6 +62,13 @@ def pages() -> Iterable[str]:
     from tracekit.pages.manual import manual
     from tracekit.protocols import protocols
 
-    named = [*checks(), *protocols(), *formats(), *models(), *manual(), *(name.rpartition("/")[2] for name in manual())]
+    named = [
+        *checks(),
+        *protocols(),
+        *sorted({*formats()} - {"infer"}),
+        *models(),
+        *manual(),
+        *(name.rpartition("/")[2] for name in manual()),
+    ]
     chapters = (name.removeprefix("learn/") for name in manual())
     return dict.fromkeys([*named, *chapters, *pages("anomalies"), *pages("errors")])
