@@ -72,6 +72,7 @@ STALE = (("a", "write", 1), ("a", "write", 2), ("a", "read", 1))
         (calls(*STALE), 1),
         (calls(*STALE, ("b", "nix", 0)), 3),
         (calls(*STALE, invoked=False), 1),
+        (calls(*STALE).replace("f=", "function="), 3),
         (calls(*STALE[:2], ("a", "read", 2), invoked=False), 0),
         (calls(("a", "checkout", 1), ("b", "nix", 0)), 0),
     ],
@@ -91,6 +92,26 @@ def test_a_named_check_without_its_declaration_is_unknown(name):
 @pytest.mark.parametrize("name", ["channel.*", "clock", "timing.leaders", "theory.system-model"])
 def test_a_glob_or_a_pure_measurement_needs_no_declaration(name):
     assert tracekit.analyze("raft-healthy", check=[name, "channel.delivery"]).exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("declared", "checks", "code"),
+    [
+        ('claims=["channel.fifo","channel.delivery"]', [], 3),
+        ('claims=["channel.fifo","channel.delivery"] channels={"fifo":true}', [], 1),
+        ('claims=["channel.*"]', [], 0),
+        ("n=2", ["channel.f*", "channel.delivery"], 3),
+        ("n=2", ["timing", "channel.delivery"], 3),
+    ],
+)
+def test_a_claim_or_glob_of_only_undeclared_checks_is_unknown(declared, checks, code):
+    overtaken = """
+        a send ping message=1 peer=b time_ns=1
+        a send ping message=2 peer=b time_ns=2
+        b receive ping message=2 peer=a time_ns=3
+        b receive ping message=1 peer=a time_ns=4
+    """
+    assert tracekit.analyze(recording(f"run {declared}{overtaken}"), check=checks).exit_code == code
 
 
 def test_a_rule_without_events_does_not_deny_those_of_its_protocol():

@@ -116,10 +116,12 @@ def require_examined(request: Request, results: Sequence[CheckResult], execution
     missed = [
         _nothing_examined(name, checks, ran, execution)
         for name, checks in wishes.items()
-        if checks.isdisjoint(answered) or (_any_holds(results) and _cannot_decide(ran.get(name), execution))
+        if checks.isdisjoint(answered)
     ]
     if not request.patterns:
         missed += _unmet_claims(request, ran, execution)
+    if _any_holds(results):
+        missed += _undeclared(request, ran, execution)
     return list((ran | {result.check: result for result in missed}).values())
 
 
@@ -139,11 +141,19 @@ def _any_holds(results: Sequence[CheckResult]) -> bool:
     return any(result.required and result.verdict is Verdict.HOLDS for result in results)
 
 
-def _cannot_decide(result: CheckResult | None, execution: Execution) -> bool:
-    """Whether a check has no verdict for a reason that the user can fix, such as a bound that is not declared."""
-    if result is None or result.verdict is not Verdict.NOT_APPLICABLE:
-        return False
-    known = find_check(result.check)
+def _undeclared(request: Request, ran: Mapping[str, CheckResult], execution: Execution) -> Iterator[CheckResult]:
+    """The UNKNOWN for each name, glob or claim whose checks all lack something, such as the bound that they verify."""
+    claims = execution.trace.run.claims or ()
+    wishes = request.patterns.values() or [{name for name in ran if _is_claimed(name, claim)} for claim in claims]
+    for checks in wishes:
+        results = [ran[name] for name in sorted(checks) if name in ran and ran[name].required]
+        if all(_cannot_decide(result, execution) for result in results):
+            yield from (_nothing_examined(result.check, {result.check}, ran, execution) for result in results)
+
+
+def _cannot_decide(result: CheckResult, execution: Execution) -> bool:
+    """Whether a check has no verdict for a reason that it can name."""
+    known = find_check(result.check) if result.verdict is Verdict.NOT_APPLICABLE else None
     return bool(known and known.why_not and known.why_not(execution))
 
 

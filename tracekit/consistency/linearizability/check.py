@@ -39,20 +39,19 @@ WITNESS_BUDGET_S = 3.0
 
 
 def _applies(execution: Execution) -> bool:
-    f = execution.trace.get("f")
-    return f is not None and bool((execution.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.INFO) & f.present).any())
+    return bool(execution.trace.is_kind(Kind.INVOKE, Kind.OK, Kind.INFO).any())
 
 
 def _required_by_default(execution: Execution) -> bool:
     """Whether the check is required by default: some model knows one of the calls, or the trace has nothing but calls.
 
-    One such call is enough. Otherwise a single unknown call would leave the verdict to the run's other events.
-    Objects that only have to converge are exempt.
+    One such call is enough, and calls without names may be such calls. Otherwise a single unknown call would leave the
+    verdict to the run's other events. Objects that only have to converge are exempt.
     """
     if converging(execution):
         return False
     trace = execution.trace
-    if execution.options.model or trace.run.model or has_known_call(execution.operations):
+    if execution.options.model or trace.run.model or "f" not in trace or has_known_call(execution.operations):
         return True
     return bool(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO, Kind.FAULT).all())
 
